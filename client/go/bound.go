@@ -97,7 +97,7 @@ type access struct {
 }
 
 func (c *Client) access() access {
-	found := access{c.config.Token, c.config.TokenFile, c.config.Cert, c.config.Tracing, nil}
+	found := access{c.fullConfig().Token, c.config.TokenFile, c.config.Cert, c.config.Tracing, nil}
 	if c.config.HTTP != nil {
 		found.fake = c
 	}

@@ -25,7 +25,8 @@ import (
 // nodes until a node responds, the context is done or [Config.Timeout] expires, so callers do not
 // normally notice a node failure. A failed request returns an *[Error].
 type Client struct {
-	config    *Config // a pointer, like token, so that fmt cannot reach the access token through a Job or Batch
+	config    Config  // without Token
+	secret    *string // Config.Token; a pointer, like token, so that fmt cannot reach it through a Job or Batch
 	nodes     []*node
 	nodeIndex atomic.Int32 // index of the node to use
 	surveyAt  atomic.Int64 // the uptime at which to look for a nearer node; 0 before the first response
@@ -52,7 +53,8 @@ func NewClient(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{config: &config, log: guardLogger(config.Log), ownsSpool: isSpoolGiven || !isURLGiven}
+	c := &Client{config: config, secret: &config.Token, log: guardLogger(config.Log), ownsSpool: isSpoolGiven || !isURLGiven}
+	c.config.Token = ""
 	for _, address := range strings.Split(config.URL, ",") {
 		c.nodes = append(c.nodes, &node{url: address})
 	}

@@ -122,6 +122,15 @@ func (c Config) nodes() (string, error) {
 
 var tokenForm = regexp.MustCompile(`^kth[!-~]{1,509}$`)
 
+// fullConfig returns the client's settings with their access token.
+func (c *Client) fullConfig() Config {
+	config := c.config
+	if c.secret != nil {
+		config.Token = *c.secret
+	}
+	return config
+}
+
 // authorization returns the value of the Authorization header, or nil if there is no access token.
 // The token is sent only in this header.
 func (c *Client) authorization() ([]string, error) {
@@ -129,7 +138,7 @@ func (c *Client) authorization() ([]string, error) {
 	if last := c.token.Load(); last != nil {
 		good = *last
 	}
-	text, file := c.config.Token, c.config.TokenFile
+	text, file := c.fullConfig().Token, c.config.TokenFile
 	if text+file == "" || text != "" && good != nil { // only a file can change
 		return good, nil
 	}
@@ -140,7 +149,7 @@ func (c *Client) authorization() ([]string, error) {
 	if text = strings.TrimSpace(text); tokenForm.MatchString(text) {
 		good = []string{"Bearer " + text}
 		c.token.Store(&good)
-	} else if good == nil && c.config.Token+file != "" {
+	} else if good == nil && c.fullConfig().Token+file != "" {
 		// Never send text that is not an access token, because it may be an unrelated secret.
 		return nil, invalid("Token", "%s does not contain a valid access token", or(file, "the setting"))
 	}

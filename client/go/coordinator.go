@@ -114,7 +114,7 @@ func (e *engine) isWatched() bool { return e.client.config.HTTP == nil }
 
 // noteSession records a pool's new session.
 func (c *coordinator) noteSession(e *engine, id string) {
-	if session := (watchedSession{*e.client.config, id, e.client.cluster.get()}); e.isWatched() {
+	if session := (watchedSession{e.client.fullConfig(), id, e.client.cluster.get()}); e.isWatched() {
 		c.watchdog.update(func(state *watchdogState) { state.Sessions[e.index] = session })
 	}
 	select {
