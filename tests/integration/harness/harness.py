@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[3]
-BUILD = Path(os.environ.get("KTH_BUILD") or ROOT / "build/release").resolve()
+BUILD = (ROOT / (os.environ.get("KTH_BUILD") or "build/release")).resolve()
 FACTOR = int(os.environ.get("KTH_TIME_FACTOR") or 1)
 HANG_S = 120 * FACTOR
 ELECTION_MS = 250 + 250 * FACTOR  # With this election_timeout, failovers are quick, but a busy machine causes none.
