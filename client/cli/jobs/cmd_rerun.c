@@ -149,7 +149,6 @@ static int rerun_unchanged(struct cli *cli)
         if (!value_id("ID", cli->argv[i], &of)) return CLI_USAGE;
         enum kth_status status = kth_rerun(cli->client, &of, &id, NULL);
         code = status == KTH_OK ? copy_print(cli, &id, &of) : cli_failed(cli, cli->argv[i], status);
-        code = cli_exit_after(i > 0, code);
     }
     return code;
 }

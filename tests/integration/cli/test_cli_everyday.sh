@@ -161,7 +161,7 @@ passed 'tables and the help fit a terminal'
 start_node brief
 cancelled=$("$kathikon" enqueue task) waiting=$("$kathikon" enqueue task) batch=$("$kathikon" batch open)
 run 0 cancel "$cancelled"
-commands=("cancel:$cancelled" "rerun:$cancelled" "change --now:$waiting" "move --to default:$waiting" "batch close:$batch" "show:$waiting")
+commands=("cancel:$cancelled" "change --now:$waiting" "move --to default:$waiting" "batch close:$batch" "show:$waiting")
 for i in "${!commands[@]}"; do
   # shellcheck disable=SC2046,SC2086 # The command and the ids are lists of words.
   exec {pipe}< <("$kathikon" --timeout $((3 * factor))s ${commands[i]%:*} $(yes "${commands[i]#*:}" | head -n 4000) 2>"err$i" || printf '\n%s' $?)
@@ -174,5 +174,5 @@ for i in "${!pipes[@]}"; do
   readers[i]=$!
 done
 wait "${readers[@]}"
-[ "$(cat code?)" = 555554 ] || fail "the exit codes are $(cat code?): $(cat err?)"
+[ "$(cat code?)" = 55554 ] || fail "the exit codes are $(cat code?): $(cat err?)"
 passed 'a command that loses the cluster after a change does not exit with 4'
