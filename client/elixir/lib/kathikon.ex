@@ -117,7 +117,10 @@ defmodule Kathikon do
 
   defp done(result), do: with({:ok, _} <- result, do: :ok)
   defp path(%{id: id}), do: path(id)
-  defp path(id), do: "/v1/jobs/" <> URI.encode_www_form(Options.check!(id, :job, "a job or its id", &is_binary/1))
+  defp path(id), do: "/v1/jobs/" <> URI.encode_www_form(job_or_id(id))
+
+  # The FunctionClauseError for any other value names this function.
+  defp job_or_id(id) when is_binary(id), do: id
 
   @doc """
   Waits for a job to finish and returns `{:ok, result}` with the result of its `perform/1`.

@@ -10,8 +10,8 @@ defmodule MistakesTest do
   end
 
   test "an error names the argument or the replacement" do
-    assert_raise ArgumentError, ~r/^after: /, fn -> Job.build(MyWorker, %{}, after: "7") end
-    assert_raise ArgumentError, ~r/^job: /, fn -> Kathikon.result(Enum.random([{:ok, "7"}])) end
+    assert_raise Protocol.UndefinedError, ~r/after must be/, fn -> Job.build(MyWorker, %{}, after: "7") end
+    assert_raise FunctionClauseError, ~r/job_or_id/, fn -> Kathikon.result(Enum.random([{:ok, "7"}])) end
     assert_raise ArgumentError, ~r/use time_limit/, fn -> Job.build(MyWorker, %{}, timeout: 5) end
   end
 

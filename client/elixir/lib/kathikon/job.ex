@@ -175,7 +175,9 @@ defmodule Kathikon.Job do
   defp option({:replace, replace}, job), do: send_with(job, :unique_replace, replace)
 
   defp option({:after, jobs}, job) do
-    jobs = Options.check!(jobs, :after, "a list of jobs or job ids", &Enumerable.impl_for/1)
+    unless Enumerable.impl_for(jobs),
+      do: raise(Protocol.UndefinedError, protocol: Enumerable, value: jobs, description: "after must be a list of jobs")
+
     send_with(job, :after, Enum.map(jobs, &if(is_binary(&1), do: &1, else: &1.id)))
   end
 
