@@ -37,7 +37,7 @@ COMPUTE = $(TEST) -t 7200 $@ $(NICE)
 # Returns the stamp files of the given tests. The name of a test program is its path, with or without $(B).
 passed = $(patsubst %,$(B)/logs/%.log,$(patsubst $(B)/%,%,$(1)))
 # `texts` returns the files under the given paths that tests may read, excluding C sources.
-TEXTS := $(shell find README.md client deploy docs node rpc tests -type f ! -name '*.[ch]' ! -name '* *' 2>/dev/null)
+TEXTS := $(shell find README.md client deploy docs node rpc tests -type f ! -name '*.[ch]' ! -name '*.pyc' ! -name '* *' 2>/dev/null)
 texts  = $(filter $(addsuffix %,$(1)),$(TEXTS))
 
 $(B)/logs/tests/%.log: $(B)/tests/%
@@ -263,7 +263,10 @@ $(call passed,lint/self_test): $(call texts,tests/lint) Makefile .clang-format .
 # The quick linters come first. The tests that mostly wait follow, so that those that only compute fill the end of the run.
 WAITING   := $(NEW_MACHINE) $(NODE_TESTS) $(CHAOS_TESTS) explore
 COMPUTING := lint/self_test deb $(SIM_REST) year/365 $(LINT_COSTLY) counts valgrind $(SIM_FIRST) year/45 $(FAST)
-ready-check: $(NODE_TEST_PROGRAMS) $(SEEDED) $(RELEASED) ready-variants
+# Tests write no bytecode, so each of their Python processes would compile the package again.
+bytecode:
+	@/usr/bin/python3 -m compileall -qq client/python/kathikon || true
+ready-check: bytecode $(NODE_TEST_PROGRAMS) $(SEEDED) $(RELEASED) ready-variants
 run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING))) variant-asan variant-tsan $(call passed,$(WAITING)) variant-fuzz \
   $(call passed,$(COMPUTING))
 ready-test: $(PROGRAMS) $(FIRST_PROGRAMS)

@@ -4,9 +4,8 @@
 # Arguments select parts by name.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
+speed_up_runtimes
 export HOME=$scratch MIX_HOME=$scratch/mix
-# The Erlang VM's busy waiting costs CPU time that other tests need.
-export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
 package=$root/client/elixir
 
 # The suite and the TLS programs share one compilation.

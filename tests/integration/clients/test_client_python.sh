@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 # shellcheck source=tests/integration/shell/postgres.sh
 . "$root/tests/integration/shell/postgres.sh"
+speed_up_runtimes
 export PYTHONPATH=$root/client/python
 interpreter=${KTH_PYTHON:-/usr/bin/python3}
 

@@ -4,6 +4,7 @@
 # them for a Ruby that is not Debian's and lacks it.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
+speed_up_runtimes
 package=$root/client/ruby
 export RUBYLIB=$package/lib TMPDIR=$scratch MT_NO_PLUGINS=1 SEED=1 # The seed fixes the order of the tests.
 

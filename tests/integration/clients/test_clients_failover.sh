@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
 . "$root/tests/integration/shell/cluster.sh"
+speed_up_runtimes
 
 programs=$root/tests/integration/clients
 languages=(elixir go javascript python ruby)

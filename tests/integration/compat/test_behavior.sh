@@ -7,6 +7,7 @@
 # A subject is a directory in tests/releases/behavior, or `self` for the comparer's unit test. The default is all of them.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+speed_up_runtimes
 behavior=$root/tests/releases/behavior
 export KATHIKOND=$kathikond KATHIKON=$kathikon KTH_BUILD=$build KTH_TIME_FACTOR=$factor PYTHONDONTWRITEBYTECODE=1
 declare -A trees=([today]=$root)
@@ -21,6 +22,7 @@ extract_releases() {
     mkdir -p "${trees[$version]}"
     git -C "$root" archive "$commit" client | tar -x -C "${trees[$version]}" ||
       fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
+    /usr/bin/python3 -m compileall -q "${trees[$version]}/client/python/kathikon"
   done <<<"$compared"
 }
 

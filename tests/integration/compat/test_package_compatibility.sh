@@ -18,6 +18,7 @@
 # scripts print as "NAME is internal".
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+speed_up_runtimes
 api=$root/tests/releases/api collision=$root/tests/releases/collision/collision
 pick_port # stays closed, for the tests of unreachable nodes
 export CLOSED_URL=http://127.0.0.1:$port KATHIKOND=$kathikond KATHIKON_TIMEOUT=$((30 * factor))s TMPDIR=$scratch "$mark=1"
@@ -69,8 +70,8 @@ run_go() {
 }
 
 use_elixir() {
-  # The Erlang VM's busy waiting and the compiler's optimizations cost CPU time that other tests need.
-  export ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none' ERL_COMPILER_OPTIONS='[no_ssa_opt]'
+  # The compiler's optimizations cost CPU time that other tests need.
+  export ERL_COMPILER_OPTIONS='[no_ssa_opt]'
   export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$scratch/compiled$1
   [ -d "$MIX_BUILD_PATH" ] || (cd "$1" && mix compile --no-protocol-consolidation) || return 1
   export ERL_LIBS=$MIX_BUILD_PATH/lib

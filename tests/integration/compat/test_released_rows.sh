@@ -5,6 +5,7 @@
 #   tests/integration/compat/test_released_rows.sh quick                     the first rows of the newest release, for Python
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+speed_up_runtimes
 cd "$root" || exit 1
 suite=tests/integration/workers
 

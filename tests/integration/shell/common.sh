@@ -27,6 +27,16 @@ unset $(git rev-parse --local-env-vars 2>/dev/null)
 GOCACHE=$("$root/tests/support/go-cache")
 export GOCACHE
 
+# jq 1.6 needs 50 ms to start, so KTH_JQ can name a newer jq for the tests' own calls. The scripts under test keep the system's jq.
+[ ! -x "${KTH_JQ:-}" ] || jq() { "$KTH_JQ" "$@"; }
+
+# Saves CPU time in the tests that start hundreds of interpreters. Node.js and OpenSSL no longer parse the public CAs, so nothing can
+# be downloaded afterward. The Erlang VM no longer spins while it is idle.
+speed_up_runtimes() {
+  unset NODE_EXTRA_CA_CERTS
+  export SSL_CERT_FILE=/dev/null ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none'
+}
+
 # The ids of the processes that carry the mark.
 marked() {
   grep -lzx "$mark=1" /proc/[0-9]*/environ 2>/dev/null | cut -d / -f 3
