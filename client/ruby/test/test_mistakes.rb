@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "environment"
 require "kathikon/testing"
 require "minitest/autorun"
 require "yaml"
