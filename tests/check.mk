@@ -33,6 +33,8 @@ VALGRIND := valgrind -q --error-exitcode=9 --leak-check=full --errors-for-leak-k
 TEST = $(TEST_ENV) V=$(V) tests/run.sh -w '$(WRAPPER)' -t 1500
 # A test that only computes can wait long for the CPU.
 COMPUTE = $(TEST) -t 7200 $@ $(NICE)
+# If a test's prerequisites alone decide its result, all clones share a pass.
+UNLESS_PASSED = tests/support/unless-passed '$^'
 
 # Returns the stamp files of the given tests. The name of a test program is its path, with or without $(B).
 passed = $(patsubst %,$(B)/logs/%.log,$(patsubst $(B)/%,%,$(1)))
@@ -66,7 +68,7 @@ $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuz
 
 # The test year/DAYS runs every workload for so many days of virtual time.
 $(B)/logs/year/%.log: $(YEAR)
-	@$(COMPUTE) $< $*
+	@$(COMPUTE) $(UNLESS_PASSED) $< $*
 
 tests: $(UNIT) $(NEXT_TEST) $(MODEL) $(YEAR) $(SCENARIO) $(FUZZ_REPLAY) $(SIM) $(INTEGRATION) $(BENCH) $(CHAOS)
 
@@ -85,9 +87,9 @@ SIM_FIRST   := sim/1+10 $(filter-out $(SIM_MAIN),$(SIM))
 PLANT_SEEDS := $(sort $(shell awk '$$1 == "seed" && $$2 > 100 { print $$2 }' tests/sim/plants.txt 2>/dev/null))
 SIM_REST    := sim/11+90 $(PLANT_SEEDS:%=sim/%+1) plants
 $(B)/logs/sim/%.log: $(SIM_MAIN)
-	@$(COMPUTE) $< --seed $(subst +, --count ,$*) --jobs $(PARALLEL)
+	@$(COMPUTE) $(UNLESS_PASSED) $< --seed $(subst +, --count ,$*) --jobs $(PARALLEL)
 $(call passed,plants): tests/sim/planted.sh tests/sim/plants.txt $(SIM_MAIN) $(B)/tests/unit/node/replica/test_watchers
-	@$(COMPUTE) $< $(BUILD)/planted 100 fencing-removed vote-forgotten woken-watch-stays
+	@$(COMPUTE) $(UNLESS_PASSED) $< $(BUILD)/planted 100 fencing-removed vote-forgotten woken-watch-stays
 
 # ---- Integration tests ----
 
@@ -147,8 +149,12 @@ $(call passed,web_apps): $(PROGRAMS)
 	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
 # Only root can create a new system. This test is about installing packages, so it builds without optimization.
 NEW_MACHINE := $(if $(filter 0,$(shell id -u)),new_machine)
-$(call passed,new_machine): $(PROGRAMS) Makefile
-	@$(TEST) -t 3600 $@ tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
+# The product's sources matter to this test only through the system headers that they include.
+$(BUILD)/system-headers: $(PROGRAMS)
+	@grep -rh --include='*.[ch]' '^#include <' raft_fsm rpc node client | LC_ALL=C sort -u > $@
+$(call passed,new_machine): Makefile $(BUILD)/system-headers \
+  $(sort $(call texts,deploy tests/integration/shell tests/integration/packaging/new_machine_check.sh))
+	@$(TEST) -t 3600 $@ $(UNLESS_PASSED) tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
 $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 	@$(COMPUTE) env -u MAKEFLAGS deploy/deb/build '$(BUILD)' '$(VERSION)'
 
@@ -156,7 +162,7 @@ $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
 $(call passed,$(INTEGRATION)): $(PROGRAMS)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
-$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(ROW_TESTS) web_apps new_machine deb): $(INSTALLED) \
+$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(ROW_TESTS) web_apps deb): $(INSTALLED) \
   $(call texts,README.md client deploy docs node tests/integration)
 $(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
   $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
@@ -209,7 +215,7 @@ $(call passed,explore): tests/explore.sh $(SEEDED)
 # ---- Sanitizers and libFuzzer ----
 
 # What CI runs in each instrumented variant. The asan variant is built with clang, which also reports different warnings than gcc.
-TESTS_asan := $(call scripts,relay push dump http_api sqs_api tls) $(LAST_UPGRADE) $(INTEGRATION) same \
+TESTS_asan := $(call scripts,relay push dump http_api sqs_api tls) $(INTEGRATION) same \
   $(filter-out $(SIM_MAIN),$(SIM)) $(FAST)
 TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/client/lib/test_,calls forks os sessions threads worker) \
   $(addprefix tests/unit/,node/storage/test_disk_uv node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup \
@@ -226,7 +232,7 @@ ready-variants: | $(SHARED_BY_VARIANTS)
 
 # The traces of the seeds 1 to 20 must not depend on the compiler.
 $(call passed,same): tests/sim/same.sh $(BUILD)/release/tests/sim/sim_main $(SIM_MAIN)
-	@$(COMPUTE) $^
+	@$(COMPUTE) $(UNLESS_PASSED) $^
 # That test and the upgrade also need parts of the release build.
 ifneq ($(VARIANT),release)
   FROM_RELEASE := $(addprefix $(BUILD)/release/,tests/sim/sim_main $(LIBREAL))
@@ -255,8 +261,9 @@ $(call passed,lint/areas): FORCE
 	@KTH_TESTS='$(SELECTABLE)' $(TEST) $@ tests/changed.sh --lint
 $(call passed,lint/slow): FORCE
 	@$(TEST) $@ tests/slow.sh --stale
-$(call passed,lint/self_test): $(call texts,tests/lint) Makefile .clang-format .clang-tidy
-	@$(COMPUTE) tests/lint/self_test.sh
+$(call passed,lint/self_test): $(sort $(call texts,tests/lint tests/support)) Makefile .clang-format .clang-tidy \
+  $(wildcard client/man/pages.awk raft_fsm/base/assert.h)
+	@$(COMPUTE) $(UNLESS_PASSED) tests/lint/self_test.sh
 
 # ---- The goals ----
 

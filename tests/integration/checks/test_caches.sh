@@ -68,3 +68,20 @@ truncate -s -4 "$XDG_CACHE_HOME/kathikon/releases/1.tar.gz"
 installs second build
 XDG_CACHE_HOME=/dev/null/cache installs second build
 passed 'a release is built again if its cached build is outdated, damaged or cannot be stored'
+
+# runs_after TEXT COUNT: sets the input of a test that passes for "good", and checks how often the test has run so far.
+runs_after() {
+  echo "$1" >input
+  if "$root/tests/support/unless-passed" input sh -c 'echo >>runs; grep -q good input'; then [[ $1 == good* ]]; else [ "$1" = bad ]; fi ||
+    fail "the result for '$1' is wrong"
+  [ "$(wc -l <runs)" -eq "$2" ] || fail "after '$1', the test has not run $2 times"
+}
+export XDG_CACHE_HOME=$scratch/passes
+runs_after good 1
+runs_after good 1
+runs_after bad 2
+runs_after bad 3
+runs_after 'good again' 4
+touch -d '8 days ago' "$XDG_CACHE_HOME"/kathikon/passed/*
+runs_after good 5
+passed 'only a recent pass with the same inputs is reused'
