@@ -244,7 +244,15 @@ scripts() {
   [ -n "$all" ] || return 0
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
   [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
-  each shellcheck -x <<<"$all" && [ -z "$timed" ]
+  # The result for a script also depends on the files that scripts source, and on ShellCheck's version.
+  local -x script_setup
+  script_setup=$({ shellcheck --version && { only='' files -name '*.sh' | each grep -L '^#!' || true; } | each cat &&
+    each sed -n 's/^ *# shellcheck .*source=\([^ ]*\).*/\1/p' <<<"$all" | sort -u | each cat; } | sha256sum)
+  one_by_one scripts_one <<<"$all" && [ -z "$timed" ]
+}
+scripts_one() {
+  local output
+  output=$(tests/support/unless-passed "$1" env "SETUP=$script_setup" shellcheck -x "$1") || { echo "$output" && return 1; }
 }
 
 # Finds undefined names and unused imports, and type-checks everything except tests. Each file outside the package is checked separately.

@@ -18,7 +18,7 @@ suite() {
 }
 
 types() {
-  tsc --noEmit --strict --target es2022 --module nodenext --lib es2022,dom typed.mts
+  tsc --noEmit --strict --skipDefaultLibCheck --target es2022 --module nodenext --lib es2022,dom typed.mts
 }
 
 # Runs the Express application of the README.

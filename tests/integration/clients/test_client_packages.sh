@@ -9,6 +9,7 @@ export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false n
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'
 export PIP_NO_INDEX=1 npm_config_offline=true # what asks a registry fails, as without a network
 mkdir "$HOME"
+speed_up_runtimes
 
 start_node node
 export KATHIKON_TIMEOUT=$((10 * factor))s
@@ -74,7 +75,7 @@ passed "Python's source archive, npm's archive and the files for Hex contain no 
 # compiles TYPE OPTION...: a program of such a package.
 compiles() {
   echo "{\"private\": true, \"type\": \"$1\"}" >"$scratch/git/package.json"
-  (cd "$scratch/git" && quietly tsc --noEmit --strict --target es2022 --lib es2022,dom "${@:2}" settings.ts) || exit 1
+  (cd "$scratch/git" && quietly tsc --noEmit --strict --skipDefaultLibCheck --target es2022 --lib es2022,dom "${@:2}" settings.ts) || exit 1
   passed "tsc ${*:2} in a package of type $1"
 }
 
