@@ -274,8 +274,9 @@ COMPUTING := lint/self_test deb $(SIM_REST) year/365 $(LINT_COSTLY) counts valgr
 bytecode:
 	@/usr/bin/python3 -m compileall -qq client/python/kathikon || true
 ready-check: bytecode $(NODE_TEST_PROGRAMS) $(SEEDED) $(RELEASED) ready-variants
-run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING))) variant-asan variant-tsan $(call passed,$(WAITING)) variant-fuzz \
-  $(call passed,$(COMPUTING))
+# The conformance suite leaves little CPU time for its neighbors, so a linter runs beside it, and the slow nodes of tsan run later.
+run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING)) lint/elixir) variant-asan $(call passed,$(WAITING)) variant-tsan \
+  variant-fuzz $(call passed,$(COMPUTING))
 ready-test: $(PROGRAMS) $(FIRST_PROGRAMS)
 run-test: $(call passed,$(FIRST_PROGRAMS) $(FIRST_SCRIPTS) $(SIM_FIRST) year/45 $(FAST) $(LINT_FIRST))
 run-unit: $(call passed,$(FAST))

@@ -18,7 +18,7 @@ cluster_stores_payloads "$nodes_old"
 # ---- A backup under load ----
 head -c 20000 /dev/urandom | base64 -w0 | jq -c '{queue: "bulk", worker: "w", args: .}' -R >"$scratch/job"
 for _ in {1..400}; do cat "$scratch/job"; done >"$scratch/jobs"
-"$kathikon" enqueue --jsonl "$scratch/jobs" >/dev/null || fail 'enqueue'
+"$kathikon" --timeout $((30 * factor))s enqueue --jsonl "$scratch/jobs" >/dev/null || fail 'enqueue'
 "$kathikon" enqueue held --queue held >"$scratch/held" || fail 'enqueue'
 env "$mark=1" "$kathikon" work --queue held --exec 'sleep 1000' >/dev/null 2>&1 &
 worker=$!
