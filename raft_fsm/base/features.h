@@ -74,7 +74,10 @@
     X(MONITOR, 6, "the `monitor` permission")                                        \
     X(ACTION_LISTS, 6, "a list of actions on jobs")                                  \
     X(LOST_MEMBERS, 6, "the members that a forced recovery drops")                   \
-    X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")
+    X(CLOSED_QUEUES, 6, "a move into a queue that is being deleted")                 \
+    X(DEAD_INPUTS, 7, "the results that a dead letter's retry needs")                \
+    X(INTERVALS, 7, "interval schedules and the last day of the month")              \
+    X(OPERATE, 7, "the `operate` permission")
 
 enum feature {
 #define X(name, level, what) FEATURE_##name = level,
