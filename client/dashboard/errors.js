@@ -66,7 +66,7 @@ export default {
       " ", el("button.small", {onclick: () => refine({worker: "", queue: "", error: ""})}, "Show all")),
       (jobs > 0 || !is_whole) && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
       table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: `No ${states_of(at).slice().reverse().join(" or ")} jobs match.`}),
-      note("See also the errors of ", to("dead letters and other available jobs", ["errors"], {...at.query, state: "available"}), ", or of ",
+      note("See also the errors of ", to("available jobs, as in dead-letter queues", ["errors"], {...at.query, state: "available"}), ", or of ",
         to("jobs that completed after a retry", ["errors"], {...at.query, state: "completed"}), "."),
       el("div.pages", {key: "loaded"}, note("Loaded at ", clock_text(at_ms), "."), el("button", {onclick: site.again}, "Refresh")),
     ];

@@ -170,7 +170,7 @@ function buttons(job) {
 function about(job) {
   return facts([
     ["Queue", to(job.queue, ["queues", job.queue])],
-    job.moved_from && ["Dead letter from", to(job.moved_from, ["queues", job.moved_from])],
+    job.moved_from && ["Moved from", to(job.moved_from, ["queues", job.moved_from])],
     job.group && ["Group", [group_link(job.queue, job.group), " ", quiet(rules(job))]],
     job.expires_at_ms && ["Expires", when(job.expires_at_ms)],
     ["Priority", String(job.priority)],

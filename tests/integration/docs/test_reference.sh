@@ -38,6 +38,10 @@ while read -r page; do
 done < <(find docs -name '*.md' ! -path docs/README.md ! -path 'docs/runbooks/*')
 passed 'the index links to every page'
 
+diff <(tests/releases/build --list) <(awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print $2, $3 }' docs/operations/install.md) ||
+  fail 'docs/operations/install.md does not list the commits of tests/releases/build --list'
+passed 'the installation page lists the commit of every release'
+
 curl -sf --json '{"worker":"copied"}' "$http/v1/jobs" >/dev/null || fail 'cannot enqueue a job'
 blocks docs/reference/http.md "$scratch"
 sed -i "s/localhost:7680/$http/" "$scratch/run.sh"

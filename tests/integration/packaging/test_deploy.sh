@@ -4,7 +4,7 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "$0")/../shell/common.sh"
 cd "$root" || exit 1
-files=docs/operations/install.md
+files=node/storage/README.md
 codes=docs/reference/cli.md
 events=docs/reference/log-events.md
 
@@ -42,8 +42,7 @@ passed 'the configurations that are shipped start, alone and as three'
 
 for name in $(cd "$scratch/node1" && ls); do
   case $name in
-  wal-*) name='wal-\*' ;;
-  snapshot-*) name='snapshot-\*' ;;
+  wal-* | snapshot-*) name="${name%%-*}-<16 hex digits>" ;;
   esac
   grep -q "^| .*\`$name\`" "$files" || fail "$files does not say what the file $name is"
 done

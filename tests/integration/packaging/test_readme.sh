@@ -16,6 +16,8 @@ run_example() {
     KATHIKON_TIMEOUT="$((10 * factor))s" TMPDIR="$scratch" timeout $((60 * factor)) bash -m -e run.sh >"$scratch/out" 2>"$scratch/err" ||
     fail "the example in README.md failed: $(tail -n 3 "$scratch/err")"
   grep -qx 'sent to ada@example.org' "$scratch/out" || fail 'the example in README.md did not print its result'
+  grep -q 'completed.*mail[.]send\|mail[.]send.*completed' "$scratch/out" || fail 'the search in README.md did not find the job'
+  contains "$scratch/err" 'twice repeated 1 job' || fail 'the sandbox in README.md did not repeat the job'
   passed 'the example'
 }
 if /usr/bin/python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
