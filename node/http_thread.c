@@ -190,7 +190,9 @@ static enum kth_status start_api(struct http_thread *http, const struct http_thr
         .context = http,
         .always_send_from = config->audit_log[0] != '\0',
         .protocol = http->sqs,
-        .limits = {.connections = given->connections, .idle_ms = (uint32_t)config->http_idle},
+        .limits = {.connections = given->connections,
+                   .spare_sockets = given->spare_sockets,
+                   .idle_ms = (uint32_t)config->http_idle},
         .hsts_s = (uint32_t)config->http_hsts * 86400,
     };
     options.pass.size = strlen(given->pass);

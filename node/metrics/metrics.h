@@ -102,6 +102,8 @@
       "In-flight requests that this node has forwarded to the leader.")                            \
     X(HTTP_CONNECTIONS, "http_connections", "gauge", "Open HTTP connections.")                     \
     X(HTTP_CONNECTIONS_MAX, "http_connections_max", "gauge", "Limit for open HTTP connections.")   \
+    X(HTTP_HANDSHAKES, "http_handshakes_waiting", "gauge",                                         \
+      "Accepted HTTPS connections that wait for their TLS handshake.")                             \
     X(HTTP_POLLS, "http_long_polls", "gauge", "Open HTTP long polls and event streams.")           \
     X(HTTP_POLLS_MAX, "http_long_polls_max", "gauge",                                              \
       "Limit for HTTP long polls and event streams.")                                              \

@@ -44,6 +44,7 @@ void http_watch_collect(const struct http_watch *watch, struct metrics *metrics)
     const struct http_stats *stats = &watch->stats;
     metrics->numbers[METRIC_HTTP_CONNECTIONS] = stats->connections;
     metrics->numbers[METRIC_HTTP_CONNECTIONS_MAX] = stats->connections_max;
+    metrics->numbers[METRIC_HTTP_HANDSHAKES] = stats->handshakes_waiting;
     metrics->numbers[METRIC_HTTP_POLLS] = stats->long_polls;
     metrics->numbers[METRIC_HTTP_POLLS_MAX] = stats->long_polls_max;
     metrics->http_limit_count = HTTP_LIMITS;

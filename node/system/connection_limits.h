@@ -9,6 +9,9 @@
 
 #define HTTP_CONNECTIONS_MIN 4096u
 #define HTTP_CONNECTIONS_MAX 32768u
+/* If descriptors remain, this many more sockets may wait for a TLS handshake. A storm would overflow
+ * the kernel's backlog of a full node, and the kernel would then drop health probes. */
+#define HTTP_SPARE_SOCKETS_MAX 16384u
 
 struct connection_limits {
     uint64_t clients;

@@ -43,6 +43,8 @@ struct http_events {
  * each limit is exceeded. */
 struct http_limits {
     uint32_t connections; /* Maximum open connections. Default 4096. */
+    /* Sockets that may wait for a TLS handshake beyond the free connections. Default 0. */
+    uint32_t spare_sockets;
     /* Maximum concurrent long polls and streams; see exchange_reserve_wait_slot(). Default:
      * three quarters of `connections`. */
     uint32_t waiting;

@@ -5,7 +5,7 @@
 
 #include "raft_fsm/base/assert.h"
 
-#define EVENTS_MAX 64 /* Events handled per event-loop iteration. */
+#define EVENTS_MAX 256 /* Events handled per event-loop iteration. */
 
 static void on_ready(uv_poll_t *poll, int status, int events)
 {

@@ -17,9 +17,10 @@ enum http_limit {
 };
 
 struct http_stats {
-    /* The server updates these four numbers whenever it checks its timeouts. */
+    /* The server updates these five numbers whenever it checks its timeouts. */
     _Atomic uint32_t connections;
     _Atomic uint32_t connections_max;
+    _Atomic uint32_t handshakes_waiting;
     _Atomic uint32_t long_polls;
     _Atomic uint32_t long_polls_max;
     _Atomic uint64_t reached[HTTP_LIMITS]; /* How often each limit has affected a client. */
