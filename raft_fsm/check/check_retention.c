@@ -5,7 +5,7 @@
 #include "raft_fsm/state/retention/finished_jobs.h"
 
 struct recount {
-    uint64_t used[USAGE_MEASURE_COUNT][USAGE_KIND_COUNT];
+    uint64_t used[USAGE_MEASURE_COUNT][TIER_COUNT];
     uint64_t timers;
     struct pin_table pins; /* Has only the counts of dependents. */
 };
@@ -34,13 +34,13 @@ static bool has_pin_timer(const struct fsm *fsm, uint32_t slot, struct recount *
 static const char *check_finished(const struct fsm *fsm, uint32_t slot, struct recount *sum)
 {
     const struct job *job = job_at(&fsm->jobs, slot);
-    enum usage_kind kind = finished_job_kind(job);
-    sum->used[USAGE_STATE_BYTES][kind] += job_cost(job);
-    sum->used[USAGE_PAYLOAD_BYTES][kind] += job_stored_bytes(job);
-    sum->used[USAGE_JOBS][kind]++;
+    enum tier tier = finished_job_tier(job);
+    sum->used[USAGE_STATE_BYTES][tier] += job_cost(job);
+    sum->used[USAGE_PAYLOAD_BYTES][tier] += job_stored_bytes(job);
+    sum->used[USAGE_JOBS][tier]++;
     const struct timer timer = {.seq = job->order, .slot = slot};
     if (class_is_evictable(job->kept.as) &&
-        !has_timer(&fsm->classified[kind][job_may_free_payload(job)], timer, sum)) {
+        !has_timer(&fsm->classified[tier][job_may_free_payload(job)], timer, sum)) {
         return "a job is not in the heap of its class";
     }
     if (class_ends(job->kept.as) && !has_pin_timer(fsm, slot, sum)) {
@@ -106,7 +106,7 @@ static const char *check_finished_batches(const struct fsm *fsm, struct recount 
         if (!has_timer(is_pinned ? &fsm->ended_pinned : &fsm->ended, timer, sum)) {
             return "a finished batch is not in its heap";
         }
-        if (!is_pinned) sum->used[USAGE_STATE_BYTES][USAGE_FINISHED_BATCHES] += batch_cost(batch);
+        if (!is_pinned) sum->used[USAGE_STATE_BYTES][TIER_BATCHES] += batch_cost(batch);
     }
     return NULL;
 }
@@ -116,15 +116,17 @@ static void count_dependents(const struct fsm *fsm, struct pin_table *pins)
     for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
         const struct job *job = pages_peek(&fsm->jobs.records, slot);
         struct job_after after = {.count = 0};
-        if (job == NULL || job->state == 0) continue;
+        if (job == NULL || job->state == 0 || job->state == JOB_GONE) continue;
         bool is_cancelled = job->state == KTH_JOB_CANCELLED;
-        if (job->state >= KTH_JOB_COMPLETED && !is_cancelled) continue;
+        bool is_dead = job_is_finished(job) && job_keeps_inputs(job);
+        if (job_is_finished(job) && !is_cancelled && !is_dead) continue;
         (void)job_after_find(job_payload(job).options, &after);
         for (uint32_t i = 0; i < after.count; i++) {
             const struct kth_id id = job_after_at(&after, i);
             struct pin *pin = pages_edit(&pins->records, pin_table_ensure(pins, &id));
-            pin->dependents += !is_cancelled;
-            pin->cancelled_dependents += is_cancelled;
+            pin->dependents[DEPENDENTS_UNFINISHED] += !job_is_finished(job);
+            pin->dependents[DEPENDENTS_CANCELLED] += is_cancelled;
+            pin->dependents[DEPENDENTS_DEAD] += is_dead;
         }
     }
 }
@@ -136,8 +138,8 @@ static const char *check_pins(const struct fsm *fsm, struct recount *sum)
     for (uint32_t i = 0; i < sum->pins.records.used; i++) {
         const struct pin *counted = pin_at(&sum->pins, i);
         uint32_t at = pin_table_find(&fsm->pins, &counted->id);
-        if (at == SLOT_NONE || pin_at(&fsm->pins, at)->dependents != counted->dependents ||
-            pin_at(&fsm->pins, at)->cancelled_dependents != counted->cancelled_dependents) {
+        if (at == SLOT_NONE || memcmp(pin_at(&fsm->pins, at)->dependents, counted->dependents,
+                                      sizeof(counted->dependents)) != 0) {
             return "a pin has the wrong number of dependents";
         }
         const struct timer_heap *members = pin_at(&fsm->pins, at)->members;
@@ -155,15 +157,12 @@ static const char *check_totals(const struct fsm *fsm, const struct recount *sum
     uint64_t timers = (uint64_t)fsm->retention.count + fsm->eviction[0].count +
                       fsm->eviction[1].count + fsm->ended.count + fsm->ended_pinned.count +
                       fsm->pin_ends.count + fsm->pins.batches.count;
-    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
-        timers += fsm->classified[kind][false].count + fsm->classified[kind][true].count;
+    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+        timers += fsm->classified[tier][false].count + fsm->classified[tier][true].count;
     }
     if (timers != sum->timers) return "a retention heap has extra entries";
-    for (unsigned measure = 0; measure < USAGE_MEASURE_COUNT; measure++) {
-        if (memcmp(fsm->used[measure], sum->used[measure], (USAGE_DEAD + 1) * sizeof(uint64_t)) !=
-            0) {
-            return "the size of the finished records is wrong";
-        }
+    if (memcmp(fsm->finished, sum->used, sizeof(sum->used)) != 0) {
+        return "the size of the finished records is wrong";
     }
     return NULL;
 }

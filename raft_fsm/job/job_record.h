@@ -74,10 +74,11 @@ enum job_class {
     JOB_CLASS_UNDO = 2,  /* A user may want to retry the cancelled job. */
     JOB_CLASS_WORK = 3,  /* A dead letter, or another job that should still run. */
     JOB_CLASS_CAUSE = 4, /* A cancelled job that must outlast its cancelled dependents. */
-    /* The remaining classes are pinned: by a timed key, a dependent or a callback job. */
+    /* The next three classes are pinned: by a timed key, a dependent or a callback job. */
     JOB_CLASS_KEY = 5,
     JOB_CLASS_DEPENDENCY = 6,
     JOB_CLASS_MEMBER = 7,
+    JOB_CLASS_DEAD_INPUT = 8, /* The retry of a dead letter would read the result. */
 };
 
 /* The retention state of a finished job. All zero below feature level 6. */

@@ -63,7 +63,10 @@ void pin_table_trim(struct pin_table *table, uint32_t slot)
         free_members(pin);
         pin->members = NULL;
     }
-    if (pin->members != NULL || pin->dependents > 0 || pin->cancelled_dependents > 0) return;
+    if (pin->members != NULL) return;
+    for (unsigned i = 0; i < DEPENDENTS_COUNT; i++) {
+        if (pin->dependents[i] > 0) return;
+    }
     hash_index_remove(&table->by_id, key_hash_id(&pin->id), slot);
     pages_free_slot(&table->records, slot);
 }

@@ -10,10 +10,12 @@
 #include "raft_fsm/base/containers/timer_heap.h"
 #include "raft_fsm/base/job_id.h"
 
+/* The dependents that keep a job. A cancelled dependent can also count as a dead letter. */
+enum dependents { DEPENDENTS_UNFINISHED, DEPENDENTS_CANCELLED, DEPENDENTS_DEAD, DEPENDENTS_COUNT };
+
 struct pin {
     struct kth_id id;
-    uint32_t dependents; /* The unfinished jobs that depend on the job with this id. */
-    uint32_t cancelled_dependents;
+    uint32_t dependents[DEPENDENTS_COUNT]; /* The jobs that depend on the job with this id. */
     struct timer_heap *members; /* The jobs that are kept for the batch with this id, or NULL. */
 };
 

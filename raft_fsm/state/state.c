@@ -51,9 +51,9 @@ static void init_retention(struct fsm *fsm)
     timer_heap_init(&fsm->ended, &fsm->batches.side, place);
     timer_heap_init(&fsm->ended_pinned, &fsm->batches.side, place);
     place = offsetof(struct job_side, timer_place);
-    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
-        timer_heap_init(&fsm->classified[kind][false], &fsm->jobs.side, place);
-        timer_heap_init(&fsm->classified[kind][true], &fsm->jobs.side, place);
+    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+        timer_heap_init(&fsm->classified[tier][false], &fsm->jobs.side, place);
+        timer_heap_init(&fsm->classified[tier][true], &fsm->jobs.side, place);
     }
 }
 
@@ -119,9 +119,9 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->eviction[1]);
     timer_heap_release(&fsm->pin_ends);
     timer_heap_release(&fsm->ended_pinned);
-    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
-        timer_heap_release(&fsm->classified[kind][false]);
-        timer_heap_release(&fsm->classified[kind][true]);
+    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+        timer_heap_release(&fsm->classified[tier][false]);
+        timer_heap_release(&fsm->classified[tier][true]);
     }
     timer_heap_release(&fsm->idle);
     timer_heap_release(&fsm->messages);

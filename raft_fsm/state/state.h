@@ -73,6 +73,17 @@ struct fsm_core {
 _Static_assert(OFFSET_AFTER(struct fsm_core, level) == CORE_WORDS * 8,
                "new fields must be added at the end");
 
+/* The order in which finished records are evicted. */
+enum tier {
+    TIER_HISTORY,
+    TIER_CANCELLED,
+    TIER_BATCHES,
+    TIER_DEAD_INPUTS,
+    TIER_PINNED,
+    TIER_WORK, /* Never evicted. */
+    TIER_COUNT
+};
+
 struct fsm {
     struct fsm_options options;
     struct fsm_core core;
@@ -105,8 +116,8 @@ struct fsm {
     struct timer_heap deleted;      /* Always due: deleted queues that still have groups. */
     struct timer_heap messages;     /* Wall clock: queues whose oldest SQS message can expire. */
     struct timer_heap calendar;     /* Wall clock: schedules, by next evaluation time. */
-    /* The classified jobs of each evictable kind, without and with a payload, by order stamp. */
-    struct timer_heap classified[USAGE_PINNED + 1][2];
+    /* The classified jobs of each evictable tier, without and with a payload, by order stamp. */
+    struct timer_heap classified[TIER_PINNED + 1][2];
 
     uint64_t counts[KTH_JOB_STATE_COUNT];
     uint64_t jobs_gone; /* Number of JOB_GONE records. */
@@ -119,7 +130,9 @@ struct fsm {
     uint64_t state_bytes;
     uint64_t worker_bytes; /* The part of state_bytes that names the workers of errors. */
     struct payload_usage payloads;
-    /* What each kind of record takes, except for unfinished jobs and JOB_GONE records. */
+    /* What the finished jobs and the evictable batches take. */
+    uint64_t finished[USAGE_MEASURE_COUNT][TIER_COUNT];
+    /* What the other records take, except for unfinished jobs and JOB_GONE records. */
     uint64_t used[USAGE_MEASURE_COUNT][USAGE_KIND_COUNT];
 
     /* The dead-letter list: all discarded jobs, linked through job_side.in_session. */

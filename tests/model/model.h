@@ -35,6 +35,7 @@ enum model_class {
     CLASS_NONE,
     CLASS_HISTORY,
     CLASS_UNDO,
+    CLASS_DEAD_INPUT,
     CLASS_KEY,
     CLASS_DEPENDENCY,
     CLASS_MEMBER,

@@ -46,6 +46,12 @@ static uint64_t member_pin_end(const struct model *model, const struct kth_id *i
     return 0;
 }
 
+static bool keeps_inputs(const struct model_job *job)
+{
+    return is_finished(job) && model_own_class(job) == CLASS_WORK &&
+           job->kept.as != CLASS_DEAD_INPUT;
+}
+
 static uint64_t pin_end(const struct model *model, const struct model_job *job,
                         enum model_class pin)
 {
@@ -59,6 +65,7 @@ static uint64_t pin_end(const struct model *model, const struct model_job *job,
         const struct kth_job *other = &model->jobs[i]->view;
         bool counts = pin == CLASS_CAUSE ? other->state == KTH_JOB_CANCELLED
                                          : other->state < KTH_JOB_COMPLETED;
+        if (pin == CLASS_DEAD_INPUT) counts = keeps_inputs(model->jobs[i]);
         if (!counts || model->jobs[i]->gone) continue;
         if (model_chain_names(model_slice(other->options), &job->view.id)) return UINT64_MAX;
     }
@@ -85,7 +92,8 @@ static enum model_class classify(const struct model *model, const struct model_j
     if (is_awaited) return own;
     if (pin_end(model, job, CLASS_DEPENDENCY) > model->wall_ms) return CLASS_DEPENDENCY;
     if (is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms) return CLASS_MEMBER;
-    return own;
+    bool is_input = model->level >= 7 && pin_end(model, job, CLASS_DEAD_INPUT) > model->wall_ms;
+    return is_input ? CLASS_DEAD_INPUT : own;
 }
 
 /* Returns the position of a class in the order of eviction. All pins have that of CLASS_KEY. */
@@ -156,14 +164,18 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     if (used <= limit / 2) return shortage;
     uint64_t most = limit / 2 + limit / 4;
     uint64_t pinned = amount(model, CLASS_KEY, is_disk);
+    uint64_t inputs = amount(model, CLASS_DEAD_INPUT, is_disk);
     uint64_t target = (is_disk ? limit / 2 : most) + amount(model, CLASS_HISTORY, is_disk);
-    shortage.is_severe = is_disk ? used > most : used > most + pinned || used > limit - limit / 16;
+    shortage.is_severe =
+        is_disk ? used > most : used > most + pinned + inputs || used > limit - limit / 16;
     bool has_shares = used <= (is_disk ? most : limit - limit / 16);
     uint64_t share = limit / (is_disk ? 64 : 16);
     shortage.evicts[CLASS_HISTORY] = !has_shares || amount(model, CLASS_HISTORY, is_disk) > share;
     shortage.evicts[CLASS_UNDO] = used > target && amount(model, CLASS_UNDO, is_disk) > share;
-    shortage.evicts[CLASS_KEY] = used > target + amount(model, CLASS_UNDO, is_disk) &&
-                                 (pinned > limit / 16 || (is_disk && shortage.is_severe));
+    target += amount(model, CLASS_UNDO, is_disk);
+    shortage.evicts[CLASS_DEAD_INPUT] = used > target && inputs > 0;
+    shortage.evicts[CLASS_KEY] =
+        used > target + inputs && (pinned > limit / 16 || (is_disk && shortage.is_severe));
     return shortage;
 }
 
@@ -193,8 +205,9 @@ static struct model_job *oldest(const struct model *model, enum model_class of, 
         struct model_job *job = model->jobs[i];
         if (job->gone || rank(job->kept.as) != of) continue;
         struct job_after after;
-        bool is_dependent =
-            of == CLASS_UNDO && job_after_find(model_slice(job->view.options), &after);
+        bool is_dependent = (of == CLASS_UNDO || of == CLASS_DEAD_INPUT) &&
+                            job->view.state == KTH_JOB_CANCELLED &&
+                            job_after_find(model_slice(job->view.options), &after);
         if (is_disk && job->payload == 0 && !is_dependent) continue;
         if (first == NULL || job->order < first->order) first = job;
     }
@@ -204,7 +217,7 @@ static struct model_job *oldest(const struct model *model, enum model_class of, 
 static bool evicts_any(struct shortage shortage)
 {
     return shortage.evicts[CLASS_HISTORY] || shortage.evicts[CLASS_UNDO] ||
-           shortage.evicts[CLASS_KEY];
+           shortage.evicts[CLASS_DEAD_INPUT] || shortage.evicts[CLASS_KEY];
 }
 
 static struct victim victim_of(const struct model *model, struct shortage jobs,
@@ -234,7 +247,7 @@ static struct victim first_released(const struct model *model)
     struct victim next = {.due_ms = UINT64_MAX};
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
-        if (job->gone || job->kept.as < CLASS_KEY || job->kept.as > CLASS_CAUSE) continue;
+        if (job->gone || job->kept.as < CLASS_DEAD_INPUT || job->kept.as > CLASS_CAUSE) continue;
         uint64_t end_ms = pin_end(model, job, job->kept.as);
         if (next.job == NULL || end_ms < next.due_ms ||
             (end_ms == next.due_ms && job->order < next.job->order)) {
@@ -275,7 +288,7 @@ uint64_t model_eviction_due_ms(const struct model *model)
 void model_evict_for(struct model *model, size_t size)
 {
     const struct shortage all = {
-        .evicts = {true, true, true, true}, .is_severe = true, .is_urgent = true};
+        .evicts = {true, true, true, true, true}, .is_severe = true, .is_urgent = true};
     uint32_t most = model->options.jobs_max - model->options.jobs_max / 16;
     for (size_t i = 0; model->level >= 6 && i < 32 + size / 16 && model_slots(model) >= most; i++) {
         const struct victim victim = victim_of(model, all, (struct shortage){.is_disk = true});

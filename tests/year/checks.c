@@ -200,6 +200,9 @@ void check_step(struct run *run)
     run->ledger.peak_percent = larger(run->ledger.peak_percent, needed_percent(run));
     const struct usage_report report = fsm_usage_report(run->fx->fsm);
     run->was_warned = usage_is_high(&report.limits[USAGE_STATE_BYTES]);
+    bool alerts = run->was_warned || usage_is_high(&report.limits[USAGE_PAYLOAD_BYTES]) ||
+                  report.evicted.pinned_jobs > 0;
+    if (alerts && run->profile->is_quiet) found(run, FOUND_ALERT, "an alert would fire");
     if (run->now_ms > 0 && run->now_ms % MONTH == 0) check_month(run);
 }
 

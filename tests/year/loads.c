@@ -199,6 +199,24 @@ static void start_dependent(struct run *run, struct item item)
 const struct load load_dependent = {
     .start = start_dependent, .holds = first_job_exists, .may_yield = true};
 
+/* A job completes, and its dependent becomes a dead letter. The result is not in the ledger, because
+ * it must never displace work or another promise. */
+static void start_dead_input(struct run *run, struct item item)
+{
+    const struct job_spec first = job_of(item, 0);
+    const struct stream small = {.period_ms = item.stream->period_ms};
+    if (enqueue(run, first, 0) != KTH_OK) return;
+    job_after_put(&run->options, JOB_AFTER_CANCEL, &first.id, 1);
+    start_dead_letter(run, (struct item){&small, item.id + 1});
+}
+const struct load load_dead_input = {.start = start_dead_input, .holds = first_job_exists};
+
+static bool second_job_exists(struct run *run, struct item item)
+{
+    return fx_state(run->fx, item.id + 1) != 0;
+}
+const struct load load_excess_dead_input = {.start = start_dead_input, .holds = second_job_exists};
+
 /* Returns true if the rate limit of @item lets its job @n start. Otherwise cancels that job. */
 static bool try_rate(struct run *run, struct item item, uint64_t n)
 {

@@ -52,6 +52,7 @@ enum finding {
     FOUND_PROMISE_BROKEN,
     FOUND_LEFTOVER,
     FOUND_GROWTH,
+    FOUND_ALERT,
     FOUND_OVERFLOW, /* A rejection because the work and the promises do not fit. */
 };
 
@@ -65,6 +66,7 @@ struct profile {
     uint64_t step_ms;          /* 0 for five minutes. */
     uint64_t upgrade_ms;       /* The cluster stays at OLD_LEVEL for this long. */
     bool has_weekends;         /* No worker runs on two days of each week. */
+    bool is_quiet;             /* The usage is never high, and no pinned job is evicted. */
     bool gets_bursts;          /* The bursts start from this profile's state. */
     enum filler overflow;      /* The run must end with FOUND_OVERFLOW, for this cause. */
     enum finding at_old_level; /* The first finding under the rules of release 0.5.0. */
@@ -131,8 +133,9 @@ extern const struct profile profiles[]; /* The last one has no name. */
 
 extern const struct load load_plain, load_new_queue, load_replaced, load_expired, load_cancelled,
     load_spooled_duplicate, load_dead_letter, load_deleted, load_timed_key, load_dependent,
-    load_rate_key, load_batch, load_slow_batch, load_abandoned_batch, load_huge_batch, load_fifo,
-    load_cron, load_worker_crash, load_administration;
+    load_dead_input, load_excess_dead_input, load_rate_key, load_batch, load_slow_batch,
+    load_abandoned_batch, load_huge_batch, load_fifo, load_cron, load_worker_crash,
+    load_administration;
 
 /* --- run.c --- */
 

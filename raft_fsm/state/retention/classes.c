@@ -6,11 +6,12 @@
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
 
-enum usage_kind class_kind(enum job_class job_class)
+enum tier class_tier(enum job_class job_class)
 {
-    if (job_class <= JOB_CLASS_HISTORY) return USAGE_HISTORY;
-    if (job_class == JOB_CLASS_UNDO || job_class == JOB_CLASS_CAUSE) return USAGE_CANCELLED;
-    return job_class == JOB_CLASS_WORK ? USAGE_DEAD : USAGE_PINNED;
+    if (job_class <= JOB_CLASS_HISTORY) return TIER_HISTORY;
+    if (job_class == JOB_CLASS_UNDO || job_class == JOB_CLASS_CAUSE) return TIER_CANCELLED;
+    if (job_class == JOB_CLASS_DEAD_INPUT) return TIER_DEAD_INPUTS;
+    return job_class == JOB_CLASS_WORK ? TIER_WORK : TIER_PINNED;
 }
 
 enum job_class retention_own_class(const struct job *job)
@@ -31,8 +32,10 @@ enum job_class retention_own_class(const struct job *job)
 bool job_may_free_payload(const struct job *job)
 {
     struct job_after after;
+    bool may_keep_cause = job->kept.as == JOB_CLASS_UNDO ||
+                          (job->kept.as == JOB_CLASS_DEAD_INPUT && job->state == KTH_JOB_CANCELLED);
     return job_is_stored(job) ||
-           (job->kept.as == JOB_CLASS_UNDO && job_after_find(job_payload(job).options, &after));
+           (may_keep_cause && job_after_find(job_payload(job).options, &after));
 }
 
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch)
@@ -66,9 +69,7 @@ uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_c
     }
     uint32_t at = pin_table_find(&fsm->pins, &job->id);
     if (at == SLOT_NONE) return 0;
-    const struct pin *pin = pin_at(&fsm->pins, at);
-    uint32_t count = reason == JOB_CLASS_CAUSE ? pin->cancelled_dependents : pin->dependents;
-    return count > 0 ? UINT64_MAX : 0;
+    return pin_at(&fsm->pins, at)->dependents[class_dependents(reason)] > 0 ? UINT64_MAX : 0;
 }
 
 static bool holds_timed_key(const struct fsm *fsm, const struct job *job)
@@ -116,5 +117,8 @@ enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdu
     if (is_awaited) return JOB_CLASS_NONE;
     if (job_pin_end_ms(fsm, job, JOB_CLASS_DEPENDENCY) > now) return JOB_CLASS_DEPENDENCY;
     if (batch != NULL && member_pin_end_ms(fsm, &batch->id) > now) return JOB_CLASS_MEMBER;
+    if (fsm_has(fsm, FEATURE_DEAD_INPUTS) && job_pin_end_ms(fsm, job, JOB_CLASS_DEAD_INPUT) > now) {
+        return JOB_CLASS_DEAD_INPUT;
+    }
     return is_overdue ? JOB_CLASS_NONE : own;
 }

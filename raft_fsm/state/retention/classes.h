@@ -5,10 +5,10 @@
 #include "raft_fsm/state/retention.h"
 
 /* Returns the current class of the finished job in @slot. If its default retention has ended
- * (@is_overdue), returns JOB_CLASS_NONE unless the job is pinned. */
+ * (@is_overdue), returns JOB_CLASS_NONE unless the job is still needed. */
 enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdue);
 
-enum usage_kind class_kind(enum job_class job_class);
+enum tier class_tier(enum job_class job_class);
 
 /* Returns true if a job of this class is in a heap from which it can be evicted. */
 static inline bool class_is_evictable(enum job_class job_class)
@@ -23,11 +23,26 @@ static inline bool class_ends(enum job_class job_class)
     return job_class >= JOB_CLASS_CAUSE;
 }
 
-/* Returns the kind under which a finished job is counted. */
-static inline enum usage_kind finished_job_kind(const struct job *job)
+/* Returns the dependents that keep a job of this class. */
+static inline enum dependents class_dependents(enum job_class job_class)
 {
-    if (job->kept.as != JOB_CLASS_NONE) return class_kind(job->kept.as);
-    return job->state == KTH_JOB_COMPLETED ? USAGE_HISTORY : class_kind(retention_own_class(job));
+    if (job_class == JOB_CLASS_CAUSE) return DEPENDENTS_CANCELLED;
+    return job_class == JOB_CLASS_DEAD_INPUT ? DEPENDENTS_DEAD : DEPENDENTS_UNFINISHED;
+}
+
+/* Returns true if a finished job keeps its dependencies for a retry. A job that stays only as such a
+ * dependency does not, because reused ids can form a cycle, which would never be removed. */
+static inline bool job_keeps_inputs(const struct job *job)
+{
+    return job->state != KTH_JOB_COMPLETED && job->kept.as != JOB_CLASS_DEAD_INPUT &&
+           retention_own_class(job) == JOB_CLASS_WORK;
+}
+
+/* Returns the tier under which a finished job is counted. */
+static inline enum tier finished_job_tier(const struct job *job)
+{
+    if (job->kept.as != JOB_CLASS_NONE) return class_tier(job->kept.as);
+    return job->state == KTH_JOB_COMPLETED ? TIER_HISTORY : class_tier(retention_own_class(job));
 }
 
 /* Returns true if a classified job has a payload, or may keep a cancelled dependency that has one. */
@@ -37,8 +52,7 @@ bool job_may_free_payload(const struct job *job);
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
 
 /* These functions return the wall time at which a pin ends. That is 0 if there is no such pin, and
- * UINT64_MAX if the time is unknown. @reason is JOB_CLASS_KEY, JOB_CLASS_DEPENDENCY or
- * JOB_CLASS_CAUSE. */
+ * UINT64_MAX if the time is unknown. @reason is a class that ends, except JOB_CLASS_MEMBER. */
 uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_class reason);
 uint64_t member_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id);
 

@@ -8,7 +8,7 @@
 /* --- What each limit demands --- */
 
 struct pressure {
-    unsigned kinds; /* One bit for each enum usage_kind that must shrink. */
+    unsigned tiers; /* One bit for each enum tier that must shrink. */
     bool is_high;   /* Results last for only a second instead of a minute. */
     bool is_urgent; /* A new record needs the space, so the same applies to cancelled jobs. */
 };
@@ -30,30 +30,30 @@ static uint64_t used_of(const struct fsm *fsm, enum usage_measure measure)
     return measure == USAGE_STATE_BYTES ? fsm->state_bytes : fsm_payload_bytes(fsm);
 }
 
-/* Returns the kinds that must shrink for the usage to fall to @target. Finished batches and pinned
+/* Returns the tiers that must shrink for the usage to fall to @target. Finished batches and pinned
  * jobs each keep a @share. */
-static unsigned kinds_above(const struct fsm *fsm, enum usage_measure measure, uint64_t target,
+static unsigned tiers_above(const struct fsm *fsm, enum usage_measure measure, uint64_t target,
                             uint64_t share)
 {
-    unsigned kinds = 1u << USAGE_HISTORY;
-    for (unsigned kind = 0; kind <= USAGE_PINNED && used_of(fsm, measure) > target; kind++) {
-        uint64_t kept = kind >= USAGE_FINISHED_BATCHES ? share : 0;
-        if (fsm->used[measure][kind] <= kept) continue;
-        kinds |= 1u << kind;
-        target += fsm->used[measure][kind] - kept;
+    unsigned tiers = 1u << TIER_HISTORY;
+    for (unsigned tier = 0; tier <= TIER_PINNED && used_of(fsm, measure) > target; tier++) {
+        uint64_t kept = tier == TIER_BATCHES || tier == TIER_PINNED ? share : 0;
+        if (fsm->finished[measure][tier] <= kept) continue;
+        tiers |= 1u << tier;
+        target += fsm->finished[measure][tier] - kept;
     }
-    return kinds;
+    return tiers;
 }
 
-/* Returns the kinds that are spared because they take at most @share. Otherwise, the pins of one
+/* Returns the tiers that are spared because they take at most @share. Otherwise, the pins of one
  * queue would cost the other queues all their results and cancelled jobs. History loses
  * its share if the limit @is_near, but a cancelled job may be work that a user is about to retry. */
 static unsigned spared(const struct fsm *fsm, enum usage_measure measure, uint64_t share,
                        bool is_near)
 {
     if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return 0;
-    return (!is_near && fsm->used[measure][USAGE_HISTORY] <= share ? 1u << USAGE_HISTORY : 0) |
-           (fsm->used[measure][USAGE_CANCELLED] <= share ? 1u << USAGE_CANCELLED : 0);
+    return (!is_near && fsm->finished[measure][TIER_HISTORY] <= share ? 1u << TIER_HISTORY : 0) |
+           (fsm->finished[measure][TIER_CANCELLED] <= share ? 1u << TIER_CANCELLED : 0);
 }
 
 /* Adds what a configured @limit demands. */
@@ -63,11 +63,12 @@ static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
     uint64_t used = used_of(fsm, measure);
     uint64_t share = limit / 16;
     if (limit == 0 || used <= limit / 2) return;
-    const uint64_t *by_kind = fsm->used[measure];
-    unsigned kinds = kinds_above(fsm, measure, three_quarters(limit), share);
+    const uint64_t *by_tier = fsm->finished[measure];
+    unsigned tiers = tiers_above(fsm, measure, three_quarters(limit), share);
     bool is_near = used > limit - share;
-    pressure->kinds |= kinds & ~spared(fsm, measure, share, is_near);
-    if (is_near || used > three_quarters(limit) + by_kind[USAGE_PINNED]) pressure->is_high = true;
+    pressure->tiers |= tiers & ~spared(fsm, measure, share, is_near);
+    uint64_t kept = by_tier[TIER_DEAD_INPUTS] + by_tier[TIER_PINNED];
+    if (is_near || used > three_quarters(limit) + kept) pressure->is_high = true;
 }
 
 /* Everything yields at half of the capacity, because only the next snapshot frees the space, and a
@@ -90,8 +91,8 @@ static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
     uint64_t target = eviction_disk_target(fsm, measure, capacity, used);
     if (used <= target) return;
     bool is_high = used > three_quarters(capacity);
-    unsigned kinds = kinds_above(fsm, measure, target, is_high ? 0 : capacity / 16);
-    pressure->kinds |= kinds & ~spared(fsm, measure, capacity / 64, is_high);
+    unsigned tiers = tiers_above(fsm, measure, target, is_high ? 0 : capacity / 16);
+    pressure->tiers |= tiers & ~spared(fsm, measure, capacity / 64, is_high);
     if (is_high) pressure->is_high = true;
 }
 
@@ -130,20 +131,20 @@ static struct eviction oldest_batch(const struct fsm *fsm, const struct timer_he
     if (first == NULL) return NO_EVICTION;
     return (struct eviction){.due_ms = batch_at(&fsm->batches, first->slot)->ended_ms + age_ms,
                              .slot = first->slot,
-                             .kind = USAGE_FINISHED_BATCHES};
+                             .tier = TIER_BATCHES};
 }
 
-static struct eviction oldest(const struct fsm *fsm, enum usage_kind kind, struct pressure pressure,
+static struct eviction oldest(const struct fsm *fsm, enum tier tier, struct pressure pressure,
                               bool needs_payload)
 {
-    if ((pressure.kinds >> kind & 1) == 0) return NO_EVICTION;
+    if ((pressure.tiers >> tier & 1) == 0) return NO_EVICTION;
     uint64_t age_ms = min_age_ms(fsm, pressure.is_high);
-    if (kind == USAGE_CANCELLED && !pressure.is_urgent) age_ms = fsm->options.dedup_window_ms;
-    if (kind == USAGE_FINISHED_BATCHES) return oldest_batch(fsm, &fsm->ended, age_ms);
-    uint32_t slot = finished_jobs_oldest(fsm, kind, needs_payload);
+    if (tier == TIER_CANCELLED && !pressure.is_urgent) age_ms = fsm->options.dedup_window_ms;
+    if (tier == TIER_BATCHES) return oldest_batch(fsm, &fsm->ended, age_ms);
+    uint32_t slot = finished_jobs_oldest(fsm, tier, needs_payload);
     if (slot == SLOT_NONE) return NO_EVICTION;
     return (struct eviction){
-        .due_ms = job_at(&fsm->jobs, slot)->finished_ms + age_ms, .slot = slot, .kind = kind};
+        .due_ms = job_at(&fsm->jobs, slot)->finished_ms + age_ms, .slot = slot, .tier = tier};
 }
 
 static struct eviction sooner(struct eviction a, struct eviction b)
@@ -151,11 +152,11 @@ static struct eviction sooner(struct eviction a, struct eviction b)
     return b.due_ms < a.due_ms ? b : a;
 }
 
-/* Returns the eviction of the first kind that has one due, or else the eviction that is due next. */
+/* Returns the eviction of the first tier that has one due, or else the eviction that is due next. */
 static struct eviction choose(const struct fsm *fsm, struct pressures all)
 {
     struct eviction next = NO_EVICTION;
-    if ((all.any.kinds | all.payloads.kinds) == 0) return next;
+    if ((all.any.tiers | all.payloads.tiers) == 0) return next;
     bool has_classes = fsm_has(fsm, FEATURE_RETENTION_CLASSES);
     /* A list of cancelled jobs mixes all classes, so it is sorted out before anything is evicted. */
     uint32_t slot = has_classes ? finished_jobs_unpassed(fsm, KTH_JOB_CANCELLED) : SLOT_NONE;
@@ -164,10 +165,10 @@ static struct eviction choose(const struct fsm *fsm, struct pressures all)
         next.slot = slot;
         next.only_classifies = true;
     }
-    enum usage_kind last = has_classes ? USAGE_PINNED : USAGE_HISTORY;
-    for (enum usage_kind kind = 0; kind <= last && next.due_ms > fsm->core.wall_ms; kind++) {
-        next = sooner(next, oldest(fsm, kind, all.any, false));
-        next = sooner(next, oldest(fsm, kind, all.payloads, true));
+    enum tier last = has_classes ? TIER_PINNED : TIER_HISTORY;
+    for (enum tier tier = 0; tier <= last && next.due_ms > fsm->core.wall_ms; tier++) {
+        next = sooner(next, oldest(fsm, tier, all.any, false));
+        next = sooner(next, oldest(fsm, tier, all.payloads, true));
     }
     return next;
 }
@@ -185,22 +186,22 @@ struct eviction eviction_last_batch(const struct fsm *fsm)
     return oldest_batch(fsm, &fsm->ended_pinned, fsm->options.retention_ms);
 }
 
-static unsigned kinds_above_share(const struct fsm *fsm, enum usage_measure measure, uint64_t limit)
+static unsigned tiers_above_share(const struct fsm *fsm, enum usage_measure measure, uint64_t limit)
 {
-    return kinds_above(fsm, measure, 0, limit / 16) & ~spared(fsm, measure, limit / 16, true);
+    return tiers_above(fsm, measure, 0, limit / 16) & ~spared(fsm, measure, limit / 16, true);
 }
 
 struct eviction eviction_urgent(const struct fsm *fsm, size_t size)
 {
     const struct pressure urgent = {.is_high = true, .is_urgent = true};
     struct pressures all = {urgent, urgent};
-    if (eviction_lacks_slots(fsm)) all.any.kinds = kinds_above(fsm, USAGE_JOBS, 0, 0);
+    if (eviction_lacks_slots(fsm)) all.any.tiers = tiers_above(fsm, USAGE_JOBS, 0, 0);
     if (eviction_lacks_memory(fsm, size)) {
-        all.any.kinds |= kinds_above_share(fsm, USAGE_STATE_BYTES, fsm_state_max(fsm));
+        all.any.tiers |= tiers_above_share(fsm, USAGE_STATE_BYTES, fsm_state_max(fsm));
     }
     if (eviction_lacks_payload_space(fsm, size)) {
-        all.payloads.kinds =
-            kinds_above_share(fsm, USAGE_PAYLOAD_BYTES, fsm->core.payload_max_bytes);
+        all.payloads.tiers =
+            tiers_above_share(fsm, USAGE_PAYLOAD_BYTES, fsm->core.payload_max_bytes);
     }
     const struct eviction next = choose(fsm, all);
     if (next.due_ms <= fsm->core.wall_ms) return next;

@@ -5,9 +5,9 @@
 #include "raft_fsm/state/state.h"
 
 struct eviction {
-    uint64_t due_ms;      /* UINT64_MAX if there is enough capacity or nothing to evict. */
-    uint32_t slot;        /* A batch for USAGE_FINISHED_BATCHES, and otherwise a job. */
-    enum usage_kind kind; /* A job stays if it turns out to be of a later kind. */
+    uint64_t due_ms; /* UINT64_MAX if there is enough capacity or nothing to evict. */
+    uint32_t slot;   /* A batch for TIER_BATCHES, and otherwise a job. */
+    enum tier tier;  /* A job stays if it turns out to be of a later tier. */
     bool only_classifies;
 };
 

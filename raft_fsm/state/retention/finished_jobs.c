@@ -63,19 +63,21 @@ static void set_eviction_cursor(struct fsm *fsm, const struct job *job, uint32_t
 
 /* --- The totals and heaps of the classes --- */
 
-/* Adds the job to the totals of its kind if @sign is 1, and subtracts it if @sign is -1. */
+/* Adds the job to the totals of its tier, and to the dead letters that need its inputs, if @sign is
+ * 1. Subtracts it if @sign is -1. */
 static inline __attribute__((always_inline)) void count(struct fsm *fsm, const struct job *job,
                                                         int sign)
 {
-    enum usage_kind kind = finished_job_kind(job);
-    fsm->used[USAGE_STATE_BYTES][kind] += (uint64_t)sign * job_record_cost(job);
-    fsm->used[USAGE_PAYLOAD_BYTES][kind] += (uint64_t)sign * job_stored_bytes(job);
-    fsm->used[USAGE_JOBS][kind] += (uint64_t)sign;
+    enum tier tier = finished_job_tier(job);
+    fsm->finished[USAGE_STATE_BYTES][tier] += (uint64_t)sign * job_record_cost(job);
+    fsm->finished[USAGE_PAYLOAD_BYTES][tier] += (uint64_t)sign * job_stored_bytes(job);
+    fsm->finished[USAGE_JOBS][tier] += (uint64_t)sign;
+    if (job_keeps_inputs(job)) pins_count_dependent(fsm, job, JOB_CLASS_DEAD_INPUT, sign);
 }
 
 static struct timer_heap *heap_of(struct fsm *fsm, const struct job *job)
 {
-    return &fsm->classified[class_kind(job->kept.as)][job_may_free_payload(job)];
+    return &fsm->classified[class_tier(job->kept.as)][job_may_free_payload(job)];
 }
 
 static void join_class(struct fsm *fsm, uint32_t slot, const struct job *job)
@@ -156,15 +158,15 @@ uint32_t finished_jobs_unpassed(const struct fsm *fsm, uint8_t state)
     return queue_side_cursors(queue_side_at(&fsm->queues, queue->slot), state)->eviction;
 }
 
-uint32_t finished_jobs_oldest(const struct fsm *fsm, enum usage_kind kind, bool needs_payload)
+uint32_t finished_jobs_oldest(const struct fsm *fsm, enum tier tier, bool needs_payload)
 {
-    const struct timer *first = timer_heap_first(&fsm->classified[kind][true]);
+    const struct timer *first = timer_heap_first(&fsm->classified[tier][true]);
     if (!needs_payload) {
-        first = timer_earlier(first, timer_heap_first(&fsm->classified[kind][false]));
+        first = timer_earlier(first, timer_heap_first(&fsm->classified[tier][false]));
     }
-    uint32_t slot = kind != USAGE_HISTORY ? SLOT_NONE
-                    : needs_payload       ? payload_usage_oldest(&fsm->payloads)
-                                          : finished_jobs_unpassed(fsm, KTH_JOB_COMPLETED);
+    uint32_t slot = tier != TIER_HISTORY ? SLOT_NONE
+                    : needs_payload      ? payload_usage_oldest(&fsm->payloads)
+                                         : finished_jobs_unpassed(fsm, KTH_JOB_COMPLETED);
     if (first == NULL) return slot;
     return slot != SLOT_NONE && job_at(&fsm->jobs, slot)->order < first->seq ? slot : first->slot;
 }

@@ -22,9 +22,9 @@ struct expiring_job finished_jobs_expiring(const struct fsm *fsm, uint32_t queue
  * passed, or SLOT_NONE. */
 uint32_t finished_jobs_unpassed(const struct fsm *fsm, uint8_t state);
 
-/* Returns the oldest job of an evictable @kind, or SLOT_NONE. Completed jobs count as history until
+/* Returns the oldest job of an evictable @tier, or SLOT_NONE. Completed jobs count as history until
  * they are classified. With @needs_payload, only jobs that may free a payload count. */
-uint32_t finished_jobs_oldest(const struct fsm *fsm, enum usage_kind kind, bool needs_payload);
+uint32_t finished_jobs_oldest(const struct fsm *fsm, enum tier tier, bool needs_payload);
 
 /* Stores the class of a job. If the job is at an eviction cursor, or has just become overdue, that
  * cursor moves on. */

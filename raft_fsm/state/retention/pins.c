@@ -32,8 +32,8 @@ void retention_batch_added(struct fsm *fsm, uint32_t slot)
     batch_side_at(&fsm->batches, slot)->is_pinned = is_pinned;
     timer_heap_add(is_pinned ? &fsm->ended_pinned : &fsm->ended, &timer);
     if (is_pinned) return;
-    fsm_uncount(fsm, USAGE_BATCHES, batch_cost(batch));
-    fsm_count(fsm, USAGE_FINISHED_BATCHES, batch_cost(batch));
+    fsm->used[USAGE_STATE_BYTES][USAGE_BATCHES] -= batch_cost(batch);
+    fsm->finished[USAGE_STATE_BYTES][TIER_BATCHES] += batch_cost(batch);
 }
 
 void retention_batch_removed(struct fsm *fsm, uint32_t slot)
@@ -41,8 +41,9 @@ void retention_batch_removed(struct fsm *fsm, uint32_t slot)
     bool is_pinned = batch_side_at(&fsm->batches, slot)->is_pinned;
     timer_heap_remove(is_pinned ? &fsm->ended_pinned : &fsm->ended, slot);
     if (is_pinned) return;
-    fsm_uncount(fsm, USAGE_FINISHED_BATCHES, batch_cost(batch_at(&fsm->batches, slot)));
-    fsm_count(fsm, USAGE_BATCHES, batch_cost(batch_at(&fsm->batches, slot)));
+    uint64_t cost = batch_cost(batch_at(&fsm->batches, slot));
+    fsm->finished[USAGE_STATE_BYTES][TIER_BATCHES] -= cost;
+    fsm->used[USAGE_STATE_BYTES][USAGE_BATCHES] += cost;
 }
 
 /* --- The jobs that need results --- */
@@ -68,8 +69,7 @@ void pins_count_dependent(struct fsm *fsm, const struct job *job, enum job_class
         const struct kth_id id = job_after_at(&after, i);
         uint32_t at = pin_table_ensure(&fsm->pins, &id);
         struct pin *pin = pages_edit(&fsm->pins.records, at);
-        *(reason == JOB_CLASS_CAUSE ? &pin->cancelled_dependents : &pin->dependents) +=
-            (uint32_t)sign;
+        pin->dependents[class_dependents(reason)] += (uint32_t)sign;
         pin_table_trim(&fsm->pins, at);
         set_job_timer(fsm, &id, reason);
     }

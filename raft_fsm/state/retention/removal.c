@@ -39,13 +39,13 @@ static void evict_job(struct fsm *fsm, const struct eviction *next)
     if (fsm_has(fsm, FEATURE_RETENTION_CLASSES)) {
         struct evictions *evicted = &fsm->core.evicted;
         enum job_class job_class = classify_job(fsm, next->slot, job->kept.is_overdue);
-        enum usage_kind kind = class_kind(job_class);
-        if (next->only_classifies || kind > next->kind || job_class == JOB_CLASS_CAUSE) {
+        enum tier tier = class_tier(job_class);
+        if (next->only_classifies || tier > next->tier || job_class == JOB_CLASS_CAUSE) {
             review(fsm, next->slot, job->kept.is_overdue);
             return;
         }
         evicted->jobs++;
-        if (kind == USAGE_PINNED) evicted->pinned_jobs++;
+        if (tier == TIER_PINNED) evicted->pinned_jobs++;
         if (job->finished_ms > evicted->finished_ms) evicted->finished_ms = job->finished_ms;
     }
     transition_remove(fsm, next->slot);
@@ -78,7 +78,7 @@ static void evict_batch(struct fsm *fsm, uint32_t slot)
 static bool evict(struct fsm *fsm, struct eviction next)
 {
     if (next.due_ms > fsm->core.wall_ms) return false;
-    if (next.kind == USAGE_FINISHED_BATCHES) {
+    if (next.tier == TIER_BATCHES) {
         evict_batch(fsm, next.slot);
     } else {
         evict_job(fsm, &next);
@@ -95,7 +95,7 @@ void retention_evict_for_job(struct fsm *fsm, size_t size)
      * the limit. */
     for (size_t steps = 32 + size / 16; steps > 0; steps--) {
         const struct eviction next = eviction_urgent(fsm, size);
-        if (next.kind != USAGE_HISTORY && release_pin(fsm)) continue;
+        if (next.tier != TIER_HISTORY && release_pin(fsm)) continue;
         if (!evict(fsm, next)) return;
     }
 }

@@ -5,8 +5,8 @@
 static uint64_t evictable(const struct fsm *fsm, enum usage_measure measure)
 {
     uint64_t sum = 0;
-    for (unsigned kind = 0; kind <= USAGE_PINNED; kind++) {
-        sum += fsm->used[measure][kind];
+    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+        sum += fsm->finished[measure][tier];
     }
     return fsm_has(fsm, FEATURE_RETENTION_CLASSES) ? sum : 0;
 }
@@ -39,6 +39,16 @@ uint64_t fsm_work_bytes(const struct fsm *fsm)
     return rest < counted ? rest : counted;
 }
 
+/* The inputs of dead letters are reported as history, because they must not raise an alert. */
+static const enum usage_kind reported_as[TIER_COUNT] = {
+    [TIER_HISTORY] = USAGE_HISTORY,
+    [TIER_CANCELLED] = USAGE_CANCELLED,
+    [TIER_BATCHES] = USAGE_FINISHED_BATCHES,
+    [TIER_DEAD_INPUTS] = USAGE_HISTORY,
+    [TIER_PINNED] = USAGE_PINNED,
+    [TIER_WORK] = USAGE_DEAD,
+};
+
 struct usage fsm_usage(const struct fsm *fsm)
 {
     const uint64_t totals[] = {fsm->state_bytes, fsm_payload_bytes(fsm), fsm->jobs.records.used};
@@ -50,6 +60,9 @@ struct usage fsm_usage(const struct fsm *fsm)
     usage.used[USAGE_STATE_BYTES][USAGE_IDS] += fsm->jobs_gone * JOB_FIXED_COST;
     usage.used[USAGE_JOBS][USAGE_IDS] = fsm->jobs_gone;
     for (unsigned measure = 0; measure < USAGE_MEASURE_COUNT; measure++) {
+        for (unsigned tier = 0; tier < TIER_COUNT; tier++) {
+            usage.used[measure][reported_as[tier]] += fsm->finished[measure][tier];
+        }
         uint64_t sum = 0;
         for (unsigned kind = 0; kind < USAGE_KIND_COUNT; kind++) {
             sum += usage.used[measure][kind];

@@ -219,7 +219,8 @@ TEST(faults_in_queues_are_found)
     FAULT(queue->rate.level, 1, "the token bucket of a queue is invalid");
     struct queue_side *side = queue_side_at(&fx->fsm->queues, 0);
     FAULT(side->cursors[0].retention, SLOT_NONE, "a finished job is on the wrong side of a cursor");
-    FAULT(fx->fsm->used[USAGE_JOBS][USAGE_PINNED], 1, "the size of the finished records is wrong");
+    FAULT(fx->fsm->finished[USAGE_JOBS][TIER_PINNED], 1,
+          "the size of the finished records is wrong");
     FAULT(fx->fsm->pins.records.used, 99, "the number of pins is wrong");
     FAULT(side->retention_place, 0, "a queue is missing from the retention heap");
     FAULT(fx->fsm->retention.count, 2, "a retention heap has extra entries");
