@@ -309,6 +309,9 @@ uint64_t fsm_session_number(const struct fsm *fsm, const struct kth_id *session)
 /* Returns how many groups of @queue have no jobs, and exist only for their token bucket. */
 uint32_t fsm_empty_groups(const struct fsm *fsm, struct slice queue);
 
+/* Returns how many retryable jobs of @queue have finished their backoff. */
+uint32_t fsm_due_retries(const struct fsm *fsm, struct slice queue);
+
 /* Returns how many expired SQS messages @queue keeps as cancelled jobs. An empty name selects all
  * queues. */
 uint32_t fsm_expired_messages(const struct fsm *fsm, struct slice queue);

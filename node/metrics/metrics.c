@@ -153,6 +153,9 @@ static void write_queues(const struct metrics *m, enum metric metric, struct buf
             uint64_t since = q->oldest_available_ms;
             put(to, "%s{queue=\"%s\"} ", name, q->name);
             put_ms(to, since == 0 || since > m->now_ms ? 0 : (int64_t)(m->now_ms - since));
+        } else if (metric == METRIC_QUEUE_DUE) {
+            put(to, "%s{queue=\"%s\"} %llu\n", name, q->name,
+                (unsigned long long)q->counts[KTH_JOB_AVAILABLE] + q->due_retries);
         } else if (metric == METRIC_QUEUE_PAUSED) {
             put(to, "%s{queue=\"%s\"} %d\n", name, q->name, q->paused);
         } else if (metric == METRIC_QUEUE_GROUPS && q->groups.has_any) {
@@ -313,6 +316,7 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_START] = write_seconds,
     [METRIC_JOBS] = write_jobs,
     [METRIC_QUEUE_AGE] = write_queues,
+    [METRIC_QUEUE_DUE] = write_queues,
     [METRIC_QUEUE_PAUSED] = write_queues,
     [METRIC_QUEUE_GROUPS] = write_queues,
     [METRIC_QUEUE_EXPIRED_MESSAGES] = write_expired_messages,

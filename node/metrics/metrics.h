@@ -118,7 +118,9 @@
     X(LEVEL, "feature_level", "gauge", "Current feature level of the cluster.")                    \
     X(JOBS, "jobs", "gauge", "Jobs by queue and state. All nodes report the same values.")         \
     X(QUEUE_AGE, "queue_oldest_seconds", "gauge",                                                  \
-      "How long the first job in the queue has been waiting for a worker.")                        \
+      "How long the queue's oldest due job has been waiting.")                                     \
+    X(QUEUE_DUE, "queue_due_jobs", "gauge",                                                        \
+      "Available jobs, plus retryable jobs whose backoff has ended.")                              \
     X(QUEUE_PAUSED, "queue_paused", "gauge", "1 while the queue is paused.")                       \
     X(QUEUE_WAITING_MAX, "queue_waiting_max", "gauge",                                             \
       "The queue's limit on waiting jobs, if it has one.")                                         \
@@ -222,6 +224,7 @@ struct metric_queue {
     bool paused;
     uint32_t dead_letter_after;
     uint32_t waiting_max;
+    uint32_t due_retries;
     uint32_t expired_messages; /* The total of all queues is in metrics.numbers. */
     uint64_t counts[KTH_JOB_STATE_COUNT];
     uint64_t oldest_available_ms;

@@ -48,6 +48,7 @@ static void add_queue(struct collector *c, struct slice name)
         .paused = facts.queue.settings.paused,
         .dead_letter_after = facts.attributes.dead_letter_after,
         .waiting_max = facts.attributes.waiting_max,
+        .due_retries = fsm_due_retries(replica_state(c->service->replica), name),
         .expired_messages = fsm_expired_messages(replica_state(c->service->replica), name),
         .oldest_available_ms = facts.queue.row.oldest_available_ms,
     };

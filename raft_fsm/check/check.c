@@ -5,6 +5,7 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/payload/stored_args.h"
+#include "raft_fsm/state/due_retries.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/queue_limits.h"
 #include "raft_fsm/state/state.h"
@@ -24,8 +25,10 @@ struct recount {
     uint64_t rates;
     uint64_t idle;
     uint64_t leases;
-    uint64_t listed;     /* Jobs found in the queues' lists. */
-    uint64_t in_session; /* Jobs found in the sessions' lists. */
+    uint64_t due_retries;
+    uint64_t listed;         /* Jobs found in the queues' lists. */
+    uint64_t listed_retries; /* Jobs found in the queues' heaps of due retries. */
+    uint64_t in_session;     /* Jobs found in the sessions' lists. */
 };
 
 static const char *check_timer(const struct fsm *fsm, uint32_t slot, const struct job *job,
@@ -113,6 +116,7 @@ static const char *check_job(const struct fsm *fsm, uint32_t slot, const struct 
     } else {
         sum->counts[job->state]++;
     }
+    sum->due_retries += job_is_due_retry(job);
     return check_timer(fsm, slot, job, sum);
 }
 
@@ -191,6 +195,21 @@ static const char *check_claimable(const struct fsm *fsm, uint32_t queue,
     return NULL;
 }
 
+static const char *check_due_retries(const struct fsm *fsm, uint32_t queue, struct recount *sum)
+{
+    const struct timer_heap *heap = &queue_side_at(&fsm->queues, queue)->due_retries;
+    for (uint32_t i = 0; i < heap->count; i++) {
+        const struct timer *timer = chunks_at(&heap->timers, i);
+        const struct job *job = job_at(&fsm->jobs, timer->slot);
+        if (!job_is_due_retry(job) || job->queue != queue ||
+            timer->due != job_waiting_since_ms(job)) {
+            return "a due retry has the wrong timer";
+        }
+    }
+    sum->listed_retries += heap->count;
+    return NULL;
+}
+
 static const char *check_queue_record(const struct fsm *fsm, const struct queue *queue)
 {
     if (queue_settings_error(&queue->settings) != NULL) return "the settings of a queue are wrong";
@@ -248,6 +267,7 @@ static const char *check_queue(const struct fsm *fsm, uint32_t queue, struct rec
     sum->hash_sum += queue_hash(queue_at(&fsm->queues, queue), queue);
     sum->state_bytes += queue_cost(queue_at(&fsm->queues, queue));
     why = check_queue_record(fsm, queue_at(&fsm->queues, queue));
+    if (why == NULL) why = check_due_retries(fsm, queue, sum);
     return why != NULL ? why : check_queue_timers(fsm, queue, sum);
 }
 
@@ -274,6 +294,7 @@ static const char *check_queues(const struct fsm *fsm, struct recount *sum)
         return "a queue slot is neither in use nor free";
     }
     if (count != fsm->queues.by_name.count) return "the queue name index has the wrong size";
+    if (sum->listed_retries != sum->due_retries) return "a due retry is missing from its heap";
     if (sum->listed + sum->gone != sum->jobs) return "a job is in no list";
     return NULL;
 }

@@ -8,6 +8,7 @@ void job_table_init(struct job_table *table, struct cow *cow)
     hash_index_init(&table->by_id);
     hash_index_init(&table->by_key);
     chunks_init(&table->side, sizeof(struct job_side));
+    chunks_init(&table->retry_places, sizeof(uint32_t));
 }
 
 void job_table_release(struct job_table *table, struct cow *cow)
@@ -22,6 +23,7 @@ void job_table_release(struct job_table *table, struct cow *cow)
     hash_index_release(&table->by_id);
     hash_index_release(&table->by_key);
     chunks_release(&table->side);
+    chunks_release(&table->retry_places);
 }
 
 uint32_t job_table_find(const struct job_table *table, const struct kth_id *id)

@@ -28,6 +28,8 @@ struct job_table {
     struct hash_index by_id;  /* For lookups only, never iterated. */
     struct hash_index by_key; /* Jobs with JOB_FLAG_KEY, by unique key. */
     struct chunks side;       /* struct job_side */
+    /* Each due retry's position in queue_side.due_retries, as a uint32_t. Grows on demand. */
+    struct chunks retry_places;
 };
 
 void job_table_init(struct job_table *table, struct cow *cow);

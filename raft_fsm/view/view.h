@@ -31,7 +31,7 @@ void view_job_as(uint16_t type, const struct fsm *fsm, const struct query_job *q
 /* Writes the result body of QUERY_QUEUE and COMMAND_QUEUE_SET for the queue at @slot. */
 void view_queue_put(const struct fsm *fsm, uint32_t slot, struct buffer *out);
 
-/* Returns the claimable job of @queue that has waited longest, or SLOT_NONE. */
+/* Returns the available job or due retry of @queue that has waited longest, or SLOT_NONE. */
 uint32_t view_oldest_job(const struct fsm *fsm, uint32_t queue);
 
 /* A listing of the queues whose names start with `prefix`. */

@@ -2,6 +2,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "raft_fsm/state/due_retries.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
@@ -10,27 +11,28 @@
 #define SESSION_CURSOR_BYTES 12u
 #define OLDEST_BUCKETS_MAX   64u
 
-/* Returns whichever became claimable first: the job @oldest, which may be SLOT_NONE, or the first job
+/* Returns whichever has waited longer: the job @oldest, which may be SLOT_NONE, or the first job
  * of @list. */
 static uint32_t older_head(const struct fsm *fsm, const struct slot_list *list, uint32_t oldest)
 {
     if (slot_list_empty(list)) return oldest;
     fsm_step(fsm, 1);
     uint64_t since = job_at(&fsm->jobs, list->first)->available_ms;
-    return oldest == SLOT_NONE || since < job_at(&fsm->jobs, oldest)->available_ms ? list->first
-                                                                                   : oldest;
+    return oldest == SLOT_NONE || since < job_waiting_since_ms(job_at(&fsm->jobs, oldest))
+               ? list->first
+               : oldest;
 }
 
-/* Checks only the first grouped job and the first job of each of the OLDEST_BUCKETS_MAX lowest
- * priorities, because low-priority jobs wait the longest. */
+/* Of the available jobs, checks only the first grouped job and the first job of each of the
+ * OLDEST_BUCKETS_MAX lowest priorities, because low-priority jobs wait the longest. */
 uint32_t view_oldest_job(const struct fsm *fsm, uint32_t queue)
 {
     const struct queue_side *side = queue_side_at(&fsm->queues, queue);
-    uint32_t oldest = older_head(fsm, &side->groups.available, SLOT_NONE);
-    oldest = older_head(fsm, &side->groups.due, oldest);
+    const struct timer *retry = timer_heap_first(&side->due_retries);
+    uint32_t oldest =
+        older_head(fsm, &side->groups.available, retry == NULL ? SLOT_NONE : retry->slot);
     for (uint32_t i = 0; i < side->claimable.count && i < OLDEST_BUCKETS_MAX; i++) {
         oldest = older_head(fsm, &side->claimable.bucket[i].available, oldest);
-        oldest = older_head(fsm, &side->claimable.bucket[i].due, oldest);
     }
     return oldest;
 }
@@ -41,7 +43,8 @@ static struct queue_row queue_row_at(const struct fsm *fsm, uint32_t queue)
     uint32_t oldest = view_oldest_job(fsm, queue);
     struct queue_row row = {
         .name = queue_name(&fsm->queues, queue),
-        .oldest_available_ms = oldest == SLOT_NONE ? 0 : job_at(&fsm->jobs, oldest)->available_ms,
+        .oldest_available_ms =
+            oldest == SLOT_NONE ? 0 : job_waiting_since_ms(job_at(&fsm->jobs, oldest)),
     };
     for (uint32_t state = 0; state < KTH_JOB_STATE_COUNT; state++) {
         row.counts[state] = queue_side_at(&fsm->queues, queue)->counts[state];

@@ -3288,7 +3288,7 @@ components:
         name: {$ref: '#/components/schemas/QueueName'}
         counts: {$ref: '#/components/schemas/Counts'}
         oldest_available_ms: {type: integer, format: int64,
-          description: 'When the first available job started waiting, or 0 if no job is waiting'}
+          description: 'When the oldest due job started waiting, or 0 if no job is waiting'}
     QueueSettings:
       description: For every setting, 0 and `null` select the default
       type: object

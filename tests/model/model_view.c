@@ -136,8 +136,7 @@ static bool is_head(const struct model *model, const struct model_job *job)
     return true;
 }
 
-/* The oldest is sought among the heads. A retry that is due now may stand before one whose time came
- * a little earlier but whose tick came later; then the head's time is told. */
+/* The oldest job is a due retry, or the head of a list of available jobs. */
 void model_queue_row(const struct model *model, struct slice queue, struct queue_row *row_out)
 {
     *row_out = (struct queue_row){.name = queue};
@@ -145,10 +144,11 @@ void model_queue_row(const struct model *model, struct slice queue, struct queue
         const struct model_job *job = model->jobs[i];
         if (job->gone || !slice_equal(model_slice(job->view.queue), queue)) continue;
         row_out->counts[job->view.state]++;
-        if (!model_claimable(job) || !is_head(model, job)) continue;
-        if (row_out->oldest_available_ms == 0 ||
-            job->view.available_at_ms < row_out->oldest_available_ms) {
-            row_out->oldest_available_ms = job->view.available_at_ms;
+        if (!model_claimable(job) && job->postponed_ms == 0) continue;
+        if (job->view.state == KTH_JOB_AVAILABLE && !is_head(model, job)) continue;
+        uint64_t since_ms = job->postponed_ms != 0 ? job->postponed_ms : job->view.available_at_ms;
+        if (row_out->oldest_available_ms == 0 || since_ms < row_out->oldest_available_ms) {
+            row_out->oldest_available_ms = since_ms;
         }
     }
 }

@@ -4,6 +4,7 @@
 #include "raft_fsm/command/job_label.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
+#include "raft_fsm/state/due_retries.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/message/messages.h"
@@ -86,6 +87,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         fsm->counts[job->state]++;
         queue->counts[job->state]++;
         if (job_may_be_message(job)) messages_add(fsm, slot, job);
+        if (job_is_due_retry(job)) due_retries_add(fsm, slot, job);
         if (!job_is_claimable(job)) {
             slot_list_append(&queue->in_state[job->state], links, slot);
         } else if ((job->flags & JOB_FLAG_GROUP) != 0) {
@@ -121,6 +123,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
         fsm->counts[job->state]--;
         queue->counts[job->state]--;
         if (job_may_be_message(job)) messages_remove(fsm, slot, job);
+        if (job_is_due_retry(job)) due_retries_remove(fsm, slot, job);
         if (!job_is_claimable(job)) {
             slot_list_remove(&queue->in_state[job->state], links, slot);
         } else if ((job->flags & JOB_FLAG_GROUP) != 0) {

@@ -1,5 +1,6 @@
 /* transition_waiting.c - The transitions of jobs that wait or have finished. */
 #include "raft_fsm/state/crashes.h"
+#include "raft_fsm/state/due_retries.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
@@ -102,7 +103,9 @@ static void change_in_place(struct fsm *fsm, uint32_t slot, const struct job_cha
 {
     struct job *job = move_edit_begin(fsm, slot);
     job->priority = change->priority;
-    if (change->resets_attempts) move_reset_attempts(job);
+    if (job_is_due_retry(job)) due_retries_remove(fsm, slot, job);
+    if (change->resets_attempts) move_reset_attempts(job); /* This ends a postponement. */
+    if (job_is_due_retry(job)) due_retries_add(fsm, slot, job);
     move_set_state(fsm, job, KTH_EVENT_CHANGED, job->state, 0);
     move_edit_end(fsm, job);
     transition_group_priority_changed(fsm, job);

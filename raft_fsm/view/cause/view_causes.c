@@ -272,8 +272,9 @@ static struct cause_row backlog_cause(const struct fsm *fsm, uint32_t queue,
     uint32_t next = group_turns_next_job(fsm, queue);
     uint32_t oldest = view_oldest_job(fsm, queue);
     if (next != SLOT_NONE) row = due_cause(fsm, next, survey);
-    if (oldest != next && row.cause != CAUSE_NO_WORKER) row = due_cause(fsm, oldest, survey);
-    return row;
+    if (oldest == next || row.cause == CAUSE_NO_WORKER) return row;
+    const struct job *job = job_at(&fsm->jobs, oldest);
+    return job_is_claimable(job) ? due_cause(fsm, oldest, survey) : delay_of(job);
 }
 
 /* Returns each queue's share of the visits of a page. */
