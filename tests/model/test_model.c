@@ -161,7 +161,8 @@ static void agree(const struct options *options)
     buffer_init(&expected, 64u << 20);
     for (uint64_t i = 0; i < options->steps; i++) {
         /* Half of the seeds begin at the newest level, the others rise on the way. */
-        if (options->seed % 2 == 0 || i == options->steps / 2) run.commands.level = FSM_LEVEL;
+        if (i == options->steps / 2) run.commands.level = FSM_LEVEL - 1;
+        if (options->seed % 2 == 0 || i == options->steps / 4 * 3) run.commands.level = FSM_LEVEL;
         step(&run, &results, &expected);
         if (i % VIEWS_EVERY == 0) {
             assert_true(compare_views(run.fsm, run.model));
