@@ -141,3 +141,42 @@ rm backup.kth
 rclone deletefile "$REMOTE/$new" || fail "cannot delete $new"
 bash -e run.sh >out 2>&1 && fail "the manual's commands report success for a label whose backup is missing"
 passed "the manual's commands fail if the backup is missing"
+
+generate=$(grep -o 'openssl rand .* rclone obscure -' "$root/docs/operations/backup.md") || fail 'the manual generates no password'
+sed "s/YOUR_PASSWORD/$(sh -c "$generate")/" encrypted.conf >>backup.conf
+set -a
+# shellcheck source=/dev/null
+. ./backup.conf
+set +a
+marker=$(openssl rand -hex 16)
+kathikon --nodes "$nodes_restored" enqueue pay --args "\"$marker\"" >/dev/null || fail 'cannot enqueue the marker'
+mkdir local
+for _ in 1 2 3; do
+  sleep 1
+  back_up KATHIKON_NODES="$nodes_restored" || fail "the encrypted backup failed: $(cat out)"
+done
+[ "$(stored | wc -w)" = 2 ] || fail "stored: $(stored)"
+grep -q "$marker" local/*.kth || fail 'the marker is not readable in an unencrypted backup'
+rclone copy "$RCLONE_CONFIG_ENCRYPTED_REMOTE" objects || fail 'cannot download the encrypted objects'
+[ "$(find objects -type f | wc -l)" = 4 ] || fail "expected two backups and their labels: $(ls -A objects)"
+grep -r "$marker" objects && fail "the store can read a job's arguments"
+passed 'a crypt remote encrypts the uploads, and keeps the newest backups'
+
+dump "$nodes_restored" >original.jsonl || fail 'cannot dump the cluster'
+mkdir machine
+cp backup.conf machine
+sed "s/^cluster=.*/cluster=$(cat local/.kathikon-*)/" run.sh >machine/run.sh
+for node in 1 2 3; do stop_node "restored/$node"; done
+rm -r restored local objects
+# download [VARIABLE=VALUE]: follows the manual on a new machine, which has only a copy of backup.conf.
+download() {
+  env -i -C machine PATH="$PATH" HOME="$scratch/machine" bash -ec "set -a; . ./backup.conf; ${1:-:}; . ./run.sh" >out 2>&1
+}
+download "RCLONE_CONFIG_ENCRYPTED_PASSWORD=$(sh -c "$generate")" && fail 'a wrong password downloads the backup'
+expect_text out 'no backup found'
+download || fail "cannot download the encrypted backup: $(cat out)"
+cluster_make machine 1
+kathikond_alone --config machine/1.conf --restore machine/backup.kth >out 2>&1 || fail "the restore failed: $(cat out)"
+cluster_start machine 1
+dump "${nodes_machine:?}" | cmp - original.jsonl || fail 'the decrypted cluster differs from the original'
+passed 'a new machine restores an encrypted backup, but only with the password'
