@@ -6,7 +6,9 @@ import {is_held} from "./job.js";
 
 const MISSED = [["once", "run the latest one"], ["skip", "skip them"], ["all", "run all, up to 100"]];
 
-const rhythm = (schedule) => [el("code", schedule.cron), " ", quiet(schedule.zone || "UTC")];
+const is_interval = (cron) => cron.includes("@every");
+
+const rhythm = ({cron, zone}) => [el("code", cron), !is_interval(cron) && [" ", quiet(zone || "UTC")]];
 
 const outcome = (one) => (one.outcome === "ran" ? "enqueued a job" : one.outcome === "run by hand" ? "enqueued a job manually" : one.outcome);
 
@@ -45,7 +47,7 @@ function edit(schedule) {
     if (mine === asked) return;
     asked = mine;
     const [next, words] = await send("PUT", ["schedules", "new"], {cron, zone: zone || null, dry: true})
-      .then((answer) => [answer.due_at_ms.map((at_ms) => [at_ms, in_zone(at_ms, zone)]), ""], (error) => [[], error.message]);
+      .then((answer) => [answer.due_at_ms.map((at_ms) => [at_ms, in_zone(at_ms, zone, is_interval(cron))]), ""], (error) => [[], error.message]);
     if (mine !== asked) return;
     [times, wrong] = [next, words];
     redraw();
@@ -55,7 +57,7 @@ function edit(schedule) {
     fields: [
       {name: "name", label: "Name", value: before.name, props: {disabled: Boolean(schedule)}},
       {name: "worker", label: "Task", value: job.worker},
-      {name: "cron", label: "Cron expression", value: before.cron, hint: "Minute, hour, day, month, weekday"},
+      {name: "cron", label: "Cron expression", value: before.cron, hint: "Minute, hour, day, month, weekday; or @every 10s"},
       {name: "zone", label: "Time zone", value: before.zone, props: {placeholder: "UTC"}},
       {name: "queue", label: "Queue", value: job.queue},
       {name: "missed", label: "Missed runs", kind: "select", options: MISSED, value: before.missed},
@@ -124,7 +126,7 @@ export const schedule = {
     facts([["Cron", rhythm(one)], ["Task", one.job.worker], ["Queue", to(one.job.queue || "default", ["queues", one.job.queue || "default"])],
       ["Jobs enqueued", count(one.jobs)], ["Missed runs", MISSED.find((pair) => pair[0] === one.missed)[1]],
       ["Overlapping runs", one.skip_overlap ? "skipped" : "allowed"]]),
-    section("Recent runs", table({label: "Recent runs", rows: one.past.slice().reverse(), key: (event) => event.at_ms + event.outcome,
+    section("Recent runs", table({label: "Recent runs", rows: one.past.slice().reverse(), key: (event) => event.at_ms + event.outcome + event.occurrence_ms,
       columns: [["Time", (event) => when(event.at_ms)], ["Outcome", (event) => outcome(event) + (event.missed ? ` (${count(event.missed)} missed)` : "")],
         ["Job", (event) => event.job && end_of(event)]],
       empty: "This schedule has not run yet."})),

@@ -26,10 +26,11 @@ export function zone_name(at_ms = now()) {
 }
 
 // Formats a time in the given time zone, such as "Mon 2026-12-21 02:30".
-export function in_zone(at_ms, zone) {
-  const options = {timeZone: zone || "UTC", weekday: "short", year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", hourCycle: "h23"};
+export function in_zone(at_ms, zone, has_seconds) {
+  const options = {timeZone: zone || "UTC", weekday: "short", year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit",
+    second: "2-digit", hourCycle: "h23"};
   const part = Object.fromEntries(new Intl.DateTimeFormat("en", options).formatToParts(at_ms).map(({type, value}) => [type, value]));
-  return `${part.weekday} ${part.year}-${part.month}-${part.day} ${part.hour}:${part.minute}`;
+  return `${part.weekday} ${part.year}-${part.month}-${part.day} ${part.hour}:${part.minute}${has_seconds ? ":" + part.second : ""}`;
 }
 
 // Formats a time of day, such as "14:02:11". Includes the date unless it is today.

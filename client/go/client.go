@@ -185,7 +185,7 @@ func (c *Client) Delete(ctx context.Context, id string) error {
 
 // Schedule describes a recurring job that the cluster enqueues on a cron schedule.
 type Schedule struct {
-	Cron        string `json:"cron"`             // minute, hour, day, month, weekday: "0 6 * * *"
+	Cron        string `json:"cron"`             // minute, hour, day, month, weekday: "0 6 * * *"; or an interval: "@every 10s"
 	Zone        string `json:"zone,omitempty"`   // time zone, such as "Asia/Tokyo"; default UTC
 	Missed      string `json:"missed,omitempty"` // runs missed during an outage: "skip", "once" (default) or "all"
 	SkipOverlap bool   `json:"skip_overlap,omitempty"`

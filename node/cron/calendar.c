@@ -134,11 +134,19 @@ static enum kth_status next(void *context, struct slice text, struct slice zone_
     return KTH_OK;
 }
 
+static uint64_t interval_ms(struct slice text)
+{
+    struct cron cron;
+    struct error ignored;
+    return cron_parse(text, &cron, &ignored) == KTH_OK ? cron.interval_ms : 0;
+}
+
 struct schedule_planner *cron_calendar_new(const char *directory)
 {
     struct cron_calendar *calendar = calloc(1, sizeof(*calendar));
     if (calendar == NULL) return NULL;
-    calendar->planner = (struct schedule_planner){.context = calendar, .next = next};
+    calendar->planner =
+        (struct schedule_planner){.context = calendar, .next = next, .interval_ms = interval_ms};
     calendar->directory = directory;
     return &calendar->planner;
 }

@@ -1,9 +1,12 @@
-/* cron.c - Parses a cron expression into bit sets. */
+/* cron.c - Parses a cron expression into bit sets or an interval. */
 #include "node/cron/cron.h"
 
 #include "node/cron/civil.h"
 
-#define FIELD_COUNT 5u
+#define FIELD_COUNT     5u
+#define FIELD_DAY       2u
+#define INTERVAL_PREFIX "@every"
+#define INTERVAL_S_MAX  (366u * CIVIL_DAY_SECONDS)
 
 struct field {
     const char *name;
@@ -57,6 +60,13 @@ static bool is_blank(uint8_t c)
     return c == ' ' || c == '\t';
 }
 
+static void skip_blanks(struct text *text)
+{
+    while (text->at < text->end && is_blank(*text->at)) {
+        text->at++;
+    }
+}
+
 static bool is_digit(const struct text *text)
 {
     return text->at < text->end && *text->at >= '0' && *text->at <= '9';
@@ -69,13 +79,13 @@ static bool take(struct text *text, char c)
     return true;
 }
 
-/* Parses a decimal number. The result saturates at 999, so that it cannot overflow. */
+/* Parses a decimal number. The result saturates above every valid value, so it cannot overflow. */
 static uint32_t digits(struct text *text)
 {
     uint32_t value = 0;
     while (is_digit(text)) {
         value = value * 10 + (uint32_t)(*text->at - '0');
-        if (value > 999) value = 999;
+        if (value > INTERVAL_S_MAX) value = INTERVAL_S_MAX + 1;
         text->at++;
     }
     return value;
@@ -146,6 +156,10 @@ static bool step_of(struct text *text, uint32_t *step_out)
 /* Parses one list item and adds its values to @set. */
 static bool item(struct text *text, uint64_t *set)
 {
+    if (text->field == &fields[FIELD_DAY] && (take(text, 'L') || take(text, 'l'))) {
+        *set |= (uint64_t)1 << CRON_LAST_DAY;
+        return true;
+    }
     uint32_t low = text->field->low;
     uint32_t high = text->field->high;
     uint32_t step = 1;
@@ -215,12 +229,17 @@ static uint32_t field_count(struct slice text)
     return count;
 }
 
+static bool has_last_day(const struct cron *cron)
+{
+    return (cron->days >> CRON_LAST_DAY & 1) != 0;
+}
+
 /* Returns true if the expression matches at least one real date. An expression for February 30, for
  * example, does not. */
 static bool can_match(const struct cron *cron)
 {
-    /* If weekdays are given, those days match in every month. */
-    if (!cron->any_weekday) return true;
+    /* Every month has each weekday, and a last day. */
+    if (!cron->any_weekday || has_last_day(cron)) return true;
     for (uint8_t month = 1; month <= 12; month++) {
         if ((cron->months >> month & 1) == 0) continue;
         for (uint8_t day = 1; day <= civil_month_days(2000, month); day++) {
@@ -238,9 +257,7 @@ static enum kth_status fields_read(struct slice bytes, struct cron *cron_out, st
     bool stars[FIELD_COUNT];
     for (uint32_t i = 0; i < FIELD_COUNT; i++) {
         text.field = &fields[i];
-        while (text.at < text.end && is_blank(*text.at)) {
-            text.at++;
-        }
+        skip_blanks(&text);
         if (!field(&text, &sets[i], &stars[i])) return KTH_ERR_INVALID;
     }
     struct cron cron = {
@@ -310,16 +327,41 @@ static enum kth_status field_count_error(struct slice text, uint32_t count, stru
     if (count == FIELD_COUNT + 1) {
         return error_set(err, KTH_ERR_INVALID,
                          "cron: got 6 fields, but seconds are not supported; use minute, hour, "
-                         "day, month, weekday");
+                         "day, month, weekday, or an interval such as '@every 10s'");
     }
     return error_set(err, KTH_ERR_INVALID,
                      "cron: got %u fields, expected 5: minute, hour, day, month, weekday", count);
 }
 
-static bool names_zone(struct slice text)
+static bool starts_with(struct slice text, const char *prefix)
 {
-    return (text.size > 3 && memcmp(text.data, "TZ=", 3) == 0) ||
-           (text.size > 8 && memcmp(text.data, "CRON_TZ=", 8) == 0);
+    return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
+}
+
+/* Parses an expression that starts with INTERVAL_PREFIX. */
+static enum kth_status interval_read(struct slice bytes, struct cron *cron_out, struct error *err)
+{
+    static const struct {
+        char name;
+        uint32_t seconds;
+    } units[] = {{'d', CIVIL_DAY_SECONDS}, {'h', 3600}, {'m', 60}, {'s', 1}};
+    struct text text = {.at = bytes.data + strlen(INTERVAL_PREFIX), .end = bytes.data + bytes.size};
+    uint64_t seconds = 0;
+    for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+        skip_blanks(&text);
+        struct text ahead = text;
+        uint64_t count = digits(&ahead);
+        if (!is_digit(&text) || !take(&ahead, units[i].name)) continue;
+        seconds += count * units[i].seconds;
+        text = ahead;
+    }
+    if (text.at != text.end || seconds == 0 || seconds > INTERVAL_S_MAX) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "cron: @every needs an interval from 1s to 366d, such as 10s or 1h30m; "
+                         "use whole numbers with the units d, h, m and s, in that order");
+    }
+    *cron_out = (struct cron){.interval_ms = seconds * 1000};
+    return KTH_OK;
 }
 
 enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct error *err)
@@ -329,16 +371,18 @@ enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct erro
     }
     text = trimmed(text);
     if (text.size == 0) return error_set(err, KTH_ERR_INVALID, "cron: the expression is empty");
+    if (starts_with(text, INTERVAL_PREFIX)) return interval_read(text, cron_out, err);
     if (text.data[0] == '@') {
         const char *match = preset(text);
         if (match == NULL) {
-            return error_set(err, KTH_ERR_INVALID,
-                             "cron: unknown preset; use @yearly, @annually, @monthly, @weekly, "
-                             "@daily, @midnight, @hourly or five fields");
+            return error_set(
+                err, KTH_ERR_INVALID,
+                "cron: unknown preset; use @yearly, @annually, @monthly, @weekly, "
+                "@daily, @midnight, @hourly or five fields, or an interval such as '@every 10s'");
         }
         return fields_read(slice_text(match), cron_out, err);
     }
-    if (names_zone(text)) {
+    if (starts_with(text, "TZ=") || starts_with(text, "CRON_TZ=")) {
         return error_set(err, KTH_ERR_INVALID,
                          "cron: the expression must not contain a time zone; use the schedule's "
                          "zone field or the --zone flag");
@@ -346,4 +390,12 @@ enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct erro
     uint32_t count = field_count(text);
     if (count != FIELD_COUNT) return field_count_error(text, count, err);
     return fields_read(text, cron_out, err);
+}
+
+bool cron_needs_intervals(struct slice text)
+{
+    struct cron cron = {.interval_ms = 0};
+    struct error ignored;
+    return cron_parse(text, &cron, &ignored) == KTH_OK &&
+           (cron.interval_ms != 0 || has_last_day(&cron));
 }

@@ -7,7 +7,11 @@
  * Each field is a comma-separated list. An item is `*`, a number or a range `a-b`. The suffix `/n`
  * selects every nth value, and `a/n` runs from a to the field's maximum. If an expression restricts
  * both the day of the month and the day of the week, a day has to match only one of the two, as in
- * traditional cron. A field that starts with `*` does not count as a restriction here.
+ * traditional cron. A field that starts with `*` does not count as a restriction here. In the day of
+ * the month, the item `L` is the last day.
+ *
+ * An interval, such as `@every 1h30m`, fires at each of its multiples since the Unix epoch, in any
+ * time zone.
  *
  * Daylight saving time follows the rules of Vixie cron:
  *
@@ -33,8 +37,11 @@
 #define CRON_TEXT_MAX 256u
 /* How far cron_next() searches. The next February 29 can be 8 years away. */
 #define CRON_YEARS_MAX 12
+#define CRON_LAST_DAY  0u /* The value of `L` in the day of the month. */
 
-struct cron { /* Each field is a bit set in which bit n stands for the value n. */
+struct cron {
+    uint64_t interval_ms; /* If this is not 0, the other fields are unused. */
+    /* In these bit sets, bit n stands for the value n. */
     uint64_t minutes;
     uint32_t hours;
     uint32_t days;
@@ -49,6 +56,9 @@ struct cron { /* Each field is a bit set in which bit n stands for the value n. 
  * expression is malformed. An expression that can never match, such as February 30, is also
  * invalid. *@cron_out is unchanged on error. */
 enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct error *err);
+
+/* Returns true if @text is a valid expression that needs FEATURE_INTERVALS. */
+bool cron_needs_intervals(struct slice text);
 
 /* Finds the first time after @after_ms at which @cron fires in @zone. Times are in milliseconds
  * since the Unix epoch. Returns KTH_ERR_NOT_FOUND if there is no such time within CRON_YEARS_MAX

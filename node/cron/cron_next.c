@@ -20,7 +20,8 @@ static bool has(uint64_t set, uint32_t n)
 
 static bool day_matches(const struct cron *cron, int64_t day, struct civil_date date)
 {
-    bool by_day = has(cron->days, date.day);
+    bool is_last = date.day == civil_month_days(date.year, date.month);
+    bool by_day = has(cron->days, date.day) || (is_last && has(cron->days, CRON_LAST_DAY));
     bool by_weekday = has(cron->weekdays, civil_weekday(day));
     if (!cron->any_day && !cron->any_weekday) return by_day || by_weekday;
     return by_day && by_weekday;
@@ -95,6 +96,12 @@ enum kth_status cron_next(const struct cron *cron, const struct zone *zone, uint
                           uint64_t *next_ms_out)
 {
     if (after_ms >= KTH_TIME_MS_MAX) return KTH_ERR_NOT_FOUND;
+    if (cron->interval_ms != 0) {
+        uint64_t next_ms = (after_ms / cron->interval_ms + 1) * cron->interval_ms;
+        if (next_ms > KTH_TIME_MS_MAX) return KTH_ERR_NOT_FOUND;
+        *next_ms_out = next_ms;
+        return KTH_OK;
+    }
     int64_t from = (int64_t)(after_ms / 1000) + 1;
     int64_t horizon = from + CRON_YEARS_MAX * YEAR_SECONDS_MAX;
     if (horizon > (int64_t)(KTH_TIME_MS_MAX / 1000)) horizon = (int64_t)(KTH_TIME_MS_MAX / 1000);

@@ -23,6 +23,9 @@ struct schedule_planner {
      * @err. */
     enum kth_status (*next)(void *context, struct slice cron, struct slice zone, uint64_t after_ms,
                             uint64_t *next_ms_out, struct error *err);
+    /* Returns the constant time between the occurrences of @cron, or 0 if @cron is not an interval.
+     * NULL if the planner has no intervals. */
+    uint64_t (*interval_ms)(struct slice cron);
 };
 
 #endif

@@ -290,6 +290,7 @@ static bool write_times(const struct node_health *health, const struct query_nod
 {
     uint64_t at_ms = node_time().wall_ms;
     char digits[24];
+    if (node_validate_cron_level(health->service, query->cron, why) != KTH_OK) return false;
     buffer_put_u8(text, '[');
     for (uint32_t i = 0; i < NODE_TIMES_MAX; i++) {
         enum kth_status status = health->calendar->next(health->calendar->context, query->cron,

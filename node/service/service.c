@@ -173,11 +173,22 @@ static enum kth_status explain_rejection(const struct node_service *service, enu
                      kth_status_text(status), cause->description, cause->remedy);
 }
 
+/* Returns KTH_OK if @ask may go to the replica, which serves it only on the leader. */
+static enum kth_status check_request(const struct node_service *service,
+                                     const struct service_call *ask, struct error *err)
+{
+    enum kth_status status = check_service(service, err);
+    if (status != KTH_OK) return status;
+    status = node_validate_on_leader(service, ask->command, err);
+    if (status != KTH_OK) audit_hook_invalid(service, ask, status, err);
+    return status;
+}
+
 static enum kth_status submit(struct service *base, const struct service_call *ask,
                               struct service_request *request, struct error *err)
 {
     struct node_service *service = service_of(base);
-    enum kth_status status = check_service(service, err);
+    enum kth_status status = check_request(service, ask, err);
     if (status != KTH_OK) return status;
     replica_set_time(service->replica, node_time());
     service->requests++;
@@ -230,7 +241,7 @@ static enum kth_status query(struct service *base, const struct service_call *as
         return query_backup(service, ask, request, err);
     }
     if (ask->stale) return query_stale_later(service, ask, request, err);
-    enum kth_status status = check_service(service, err);
+    enum kth_status status = check_request(service, ask, err);
     if (status != KTH_OK) return status;
     service->requests++;
     if (!audit_hook_can_skip(service, ask)) {

@@ -1,5 +1,6 @@
 /* validate.c - Checks commands against information that only the node has, before they reach the
  * state machine. */
+#include "node/cron/cron.h"
 #include "node/service/node_time.h"
 #include "node/service/service.h"
 #include "node/system/process.h"
@@ -135,4 +136,34 @@ enum kth_status node_validate(struct service *base, const struct caller *caller,
     case QUERY_CHANGE: return check_address(service, command->query_change.address, err);
     default: return KTH_OK;
     }
+}
+
+enum kth_status node_validate_cron_level(const struct node_service *service, struct slice cron,
+                                         struct error *err)
+{
+    const struct replica *replica = service->replica;
+    if (replica == NULL || !replica_is_current(replica)) return KTH_OK;
+    /* Only a new cluster raises its own level, and it chooses the highest. */
+    uint64_t level =
+        replica_is_raising_level(replica) ? process_level() : fsm_level(replica_state(replica));
+    if (feature_at(level, FEATURE_INTERVALS) || !cron_needs_intervals(cron)) return KTH_OK;
+    /* Older nodes return this status too. Released clients would blame KTH_ERR_VERSION on the job's options. */
+    return error_set(err, KTH_ERR_INVALID,
+                     "cron: @every and L need feature level %d; upgrade all nodes, then run "
+                     "'kathikon cluster upgrade'",
+                     FEATURE_INTERVALS);
+}
+
+enum kth_status node_validate_on_leader(const struct node_service *service,
+                                        const struct command *command, struct error *err)
+{
+    struct command previewed;
+    if (command->type == QUERY_PREVIEW) {
+        preview_decode(&command->query_preview, &previewed);
+        command = &previewed;
+    }
+    if (command->type != COMMAND_SCHEDULE_SET || replica_check_leader(service->replica) != KTH_OK) {
+        return KTH_OK;
+    }
+    return node_validate_cron_level(service, command->schedule_set.cron, err);
 }

@@ -3427,7 +3427,7 @@ components:
       type: object
       required: [cron]
       properties:
-        cron: {type: string, description: 'A cron expression: minute, hour, day of month, month, day of week'}
+        cron: {type: string, description: 'A cron expression (minute, hour, day of month, month, day of week), or an interval such as `@every 10s`'}
         zone: {type: string, description: 'A time zone, such as `Europe/Berlin`. Default: UTC'}
         missed:
           description: |

@@ -298,6 +298,6 @@ static int set_run(struct cli *cli)
 const struct cli_command command_cron_set = {
     "cron set", "NAME CRON",
     "create or update a cron schedule for a recurring job\n"
-    "CRON is a single argument: either five fields (minute, hour, day, month, weekday) or one of\n"
-    "@hourly, @daily, @weekly, @monthly and @yearly.\n",
+    "CRON is a single argument: five fields (minute, hour, day, month, weekday), an interval such\n"
+    "as '@every 10s', or one of @hourly, @daily, @weekly, @monthly and @yearly.\n",
     set_flags, set_run};

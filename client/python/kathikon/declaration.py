@@ -30,7 +30,7 @@ class Cron:
 
     def __post_init__(self) -> None:
         if not isinstance(self.cron, str):
-            raise TypeError(f'Cron takes a cron expression, such as "*/5 * * * *", not {self.cron!r}')
+            raise TypeError(f'Cron takes a cron expression, such as "*/5 * * * *" or "@every 10s", not {self.cron!r}')
 
 
 class QueueSettings(TypedDict, total=False):

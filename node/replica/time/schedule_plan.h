@@ -3,8 +3,8 @@
  * Occurrences can be missed while there is no leader or the cluster is stopped. The schedule's
  * policy then decides whether to skip them, run only the latest, or run the most recent occurrences
  * one by one (at most KTH_SCHEDULE_CATCH_UP_MAX). One proposal covers at most PLAN_OCCURRENCES_MAX
- * occurrences. If more occurrences remain, the schedule is due again immediately. This module does
- * no I/O except through the planner. */
+ * occurrences, unless the schedule is an interval. If more occurrences remain, the schedule is due
+ * again immediately. This module does no I/O except through the planner. */
 #ifndef KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 #define KTH_NODE_REPLICA_TIME_SCHEDULE_PLAN_H
 

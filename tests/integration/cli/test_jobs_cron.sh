@@ -38,7 +38,7 @@ is every-minute '.args | tostring' '[1]' || fail 'show lacks the args'
 is every-minute .queue cron || fail 'show lacks the queue'
 
 # ---- C29: refused at creation, with place and reason ----
-for odd in '60 * * * *:0 to 59, at character 1 of' '* * * * * *:seconds' '0 0 30 2 *:never' '@every 0s:unknown preset' '1,,2 * * * *:at character 3 of'; do
+for odd in '60 * * * *:0 to 59, at character 1 of' '* * * * * *:seconds' '0 0 30 2 *:never' '@every 0s:1s to 366d' '1,,2 * * * *:at character 3 of'; do
   "$kathikon" cron set odd "${odd%%:*}" --worker w >"$scratch/out" 2>&1 && fail "accepted: ${odd%%:*}"
   expect_text "$scratch/out" "${odd#*:}"
 done

@@ -429,3 +429,58 @@ TEST(there_is_a_limit_to_schedules_and_to_those_looked_at_once)
 }
 
 EACH_TEST_WITH(fixture_setup, fixture_teardown)
+
+/* Fires "poll" in each second of an hour. No worker runs in the first ten minutes, and afterwards
+ * every tenth job fails. */
+static void poll_for_an_hour(struct fixture *fx)
+{
+    struct command_schedule_fire fire = fire_of(fx, "poll", 0);
+    for (uint32_t second = 0; second < 3600; second++) {
+        fx_pass(fx, 1000);
+        fire.due_ms = fire.run_ms = fx->wall_ms;
+        fire.next_ms = fx->wall_ms + 1000;
+        command_encode_schedule_fire(fx_next(fx), &fire);
+        command_encode_tick(fx_next(fx));
+        assert_int_equal(fx_apply(fx), KTH_OK);
+        if (second < 600) continue;
+        if (second == 600) (void)fx_open_ttl(fx, 1, 3600000);
+        struct claimed claimed;
+        assert_int_equal(fx_claim(fx, 1, fx->index, 2, &claimed), KTH_OK);
+        assert_int_equal(claimed.count, 1);
+        const struct finish_item item = {.id = claimed.job[0].id, .token = claimed.job[0].token};
+        if (second % 10 == 0) {
+            command_encode_fail(fx_next(fx),
+                                &(struct command_fail){.id = item.id, .token = item.token});
+        } else {
+            command_encode_complete(fx_next(fx), &item, 1);
+        }
+        assert_int_equal(fx_apply(fx), KTH_OK);
+    }
+    assert_int_equal(fx_end(fx, 1), KTH_OK);
+}
+
+/* The settings are those of the example in docs/guides/scheduling.md. */
+TEST(a_schedule_that_runs_every_second_keeps_a_constant_state_size)
+{
+    const uint64_t hours = 6;
+    const struct command_queue_set queue = {
+        .queue = slice_text("default"),
+        .mask = KTH_QUEUE_MAX_ATTEMPTS | KTH_QUEUE_COMPLETED | KTH_QUEUE_DISCARDED,
+        .settings = {.max_attempts = 1, .completed_count = 100, .discarded_count = 100},
+    };
+    struct fixture *fx = *state;
+    fx->unchecked = true;
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FSM_LEVEL});
+    command_encode_queue_set(fx_next(fx), &queue);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    (void)set_as(fx, "poll", "@every 1s", SCHEDULE_OVERLAP_SKIP, "poll");
+    plan(fx, "poll", fx->wall_ms + 1000);
+    poll_for_an_hour(fx);
+    uint64_t bytes = fx_stats(fx).state_bytes;
+    for (uint64_t hour = 1; hour < hours; hour++) {
+        poll_for_an_hour(fx);
+        assert_int_equal(fx_stats(fx).state_bytes, bytes);
+    }
+    assert_int_equal(row_of(fx, "poll").jobs, hours * 3000);
+    fx_check(fx);
+}

@@ -133,3 +133,12 @@ TEST(a_former_name_is_read_from_the_links)
 }
 
 EACH_TEST_WITH(setup, teardown)
+
+TEST(the_planner_reports_the_length_of_an_interval)
+{
+    struct schedule_planner *planner = cron_calendar_new(ZONE_DIRECTORY);
+    assert_non_null(planner);
+    assert_int_equal(planner->interval_ms(slice_text("@every 10s")), 10000);
+    assert_int_equal(planner->interval_ms(slice_text("@daily")), 0);
+    free(planner);
+}

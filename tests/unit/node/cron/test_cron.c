@@ -122,12 +122,16 @@ TEST(c29_odd_text_is_refused_with_place_and_reason)
         {"CRON_TZ=Europe/Berlin 0 9 * * *", "--zone"},
         {"TZ=UTC @daily", "--zone"},
         {"1 2 3 4 5 6 7", "7 fields"},
-        {"@every 0s", "@hourly"},
+        {"*/10 * * * * *", "'@every 10s'"},
+        {"@minutely", "@hourly"},
         {"@DAILY", "unknown preset"},
         {"", "empty"},
         {"   ", "empty"},
         {"0 0 * * \xC3\xA9", "day of the week must be a number"},
-        {"0 0 L * *", "day of the month must be a number"},
+        {"0 0 L-2 * *", "at character 6 of"},
+        {"0 0 LW * *", "at character 6 of"},
+        {"0 0 1-L * *", "at character 7 of"},
+        {"0 0 * * L", "day of the week must be a number"},
         {"0 0 ? * *", "day of the month must be a number"},
         {"99999999999999999999999 * * * *", "0 to 59"},
     };
@@ -155,6 +159,63 @@ TEST(utc_has_no_surprises)
         "2026-02-20T00:00", "2026-02-27T00:00", "2026-03-06T00:00", "2026-03-13T00:00");
     /* A field that begins with * does not count as restricted: both days must fit. */
     DUE("0 12 */10 * 1", "2026-06-01T12:00", "2026-08-31T12:00", "2026-09-21T12:00");
+}
+
+TEST(l_is_the_last_day_of_the_month)
+{
+    zone_init_utc(&zone);
+    DUE("0 6 L * *", "2027-12-31T06:00", "2028-01-31T06:00", "2028-02-29T06:00", "2028-03-31T06:00",
+        "2028-04-30T06:00");
+    DUE("0 0 L 2 *", "2099-03-01T00:00", "2100-02-28T00:00");
+    DUE("0 0 15,l,30 * *", "2026-04-01T00:00", "2026-04-15T00:00", "2026-04-30T00:00",
+        "2026-05-15T00:00");
+    DUE("0 0 L * FRI", "2026-03-26T00:00", "2026-03-27T00:00", "2026-03-31T00:00");
+    zones_of_rule(&zone, RULE_BERLIN);
+    DUE("0 0 L * *", "2026-02-01T00:00", "2026-02-27T23:00", "2026-03-30T22:00");
+}
+
+TEST(an_interval_is_the_sum_of_its_parts)
+{
+    assert_int_equal(parsed("@every 1s").interval_ms, 1000);
+    assert_int_equal(parsed("@every 1h30m").interval_ms, 5400000);
+    assert_int_equal(parsed(" @every\t1h 0m 5s ").interval_ms, 3605000);
+    assert_int_equal(parsed("@every 366d").interval_ms, 31622400000);
+    assert_int_equal(parsed("@every 31622400s").interval_ms, 31622400000);
+}
+
+TEST(an_invalid_interval_is_rejected_with_the_limits)
+{
+    static const char *const invalid[] = {
+        "@every",      "@every 0s",     "@every 10",        "@every 1hs",         "@every -1s",
+        "@every 1.5h", "@every 500ms",  "@every 1M",        "@every 1s1m",        "@every 1m1m",
+        "@every 1h30", "@every 366d1s", "@every 31622401s", "@every 4294967297s",
+    };
+    for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
+        struct cron cron;
+        struct error err;
+        assert_int_equal(cron_parse(slice_text(invalid[i]), &cron, &err), KTH_ERR_INVALID);
+        assert_non_null(strstr(err.text, "1s to 366d"));
+    }
+}
+
+TEST(an_interval_runs_at_its_multiples_since_1970_in_any_zone)
+{
+    zones_of_rule(&zone, RULE_BERLIN);
+    DUE("@every 45m", "2026-03-29T00:10", "2026-03-29T00:45", "2026-03-29T01:30");
+    DUE("@every 7d", "2026-10-20T12:00", "2026-10-22T00:00", "2026-10-29T00:00");
+    struct cron cron = parsed("@every 7s");
+    uint64_t next = 0;
+    assert_int_equal(cron_next(&cron, &zone, 62999, &next), KTH_OK);
+    assert_int_equal(next, 63000);
+    assert_int_equal(cron_next(&cron, &zone, 253402300799000u, &next), KTH_ERR_NOT_FOUND);
+}
+
+TEST(only_intervals_and_the_last_day_need_the_feature)
+{
+    assert_true(cron_needs_intervals(slice_text("@every 1m")));
+    assert_true(cron_needs_intervals(slice_text("0 0 1,l * *")));
+    assert_false(cron_needs_intervals(slice_text("0 0 * JUL *")));
+    assert_false(cron_needs_intervals(slice_text("@daily")));
 }
 
 TEST(c28_europe_berlin_over_both_changes)

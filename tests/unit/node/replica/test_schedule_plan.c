@@ -23,7 +23,12 @@ static enum kth_status next(void *context, struct slice cron, struct slice zone,
     return KTH_OK;
 }
 
-static struct schedule_planner calendar = {.next = next};
+static uint64_t interval_ms(struct slice cron)
+{
+    return slice_equal(cron, slice_text("interval")) ? MINUTE_MS : 0;
+}
+
+static struct schedule_planner calendar = {.next = next, .interval_ms = interval_ms};
 
 static struct command_schedule_fire plan(const char *cron, uint8_t missed, uint64_t due_ms,
                                          uint64_t now_ms)
@@ -129,6 +134,34 @@ TEST(a_week_without_a_leader_is_caught_up_with_in_bounds)
                               START_MS + (count - 1) * (uint64_t)MINUTE_MS, &steps),
                          wanted);
     }
+}
+
+TEST(an_interval_has_the_same_rules_for_missed_runs)
+{
+    for (uint8_t missed = 0; missed < 3; missed++) {
+        for (uint64_t late_ms = 0; late_ms < KTH_SCHEDULE_CATCH_UP_MAX * MINUTE_MS;
+             late_ms += MINUTE_MS / 2) {
+            struct command_schedule_fire scanned = plan("", missed, START_MS, START_MS + late_ms);
+            struct command_schedule_fire fire =
+                plan("interval", missed, START_MS, START_MS + late_ms);
+            assert_int_equal(fire.what, scanned.what);
+            assert_int_equal(fire.run_ms, scanned.run_ms);
+            assert_int_equal(fire.next_ms, scanned.next_ms);
+            assert_int_equal(fire.missed, scanned.missed);
+        }
+    }
+}
+
+TEST(an_interval_runs_with_the_first_command_after_a_long_outage)
+{
+    const uint64_t count = 30000000;
+    const uint64_t now_ms = START_MS + (count - 1) * MINUTE_MS;
+    struct command_schedule_fire fire = plan("interval", SCHEDULE_MISSED_ONCE, START_MS, now_ms);
+    assert_int_equal(fire.run_ms, now_ms);
+    assert_int_equal(fire.missed, count - 1);
+    fire = plan("interval", SCHEDULE_MISSED_ALL, START_MS, now_ms);
+    assert_int_equal(fire.what, SCHEDULE_FIRE_RUN);
+    assert_int_equal(fire.missed, count - KTH_SCHEDULE_CATCH_UP_MAX);
 }
 
 /* Planned months ago; since then the country has put off the change of its clocks. */
