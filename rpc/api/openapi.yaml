@@ -1,6 +1,7 @@
 # The HTTP API of Kathikon. Every node serves this document at /openapi.yaml. Tests compare it with the route table in routes.h,
 # validate every response against it, and run its examples with curl. A request example and a response example with the same name
 # belong together. A double `not` hides a constraint from client generators, which would mistake it for a union of types.
+# NSwag reads a `oneOf` as its first type, and an `anyOf` as an untyped object.
 openapi: 3.1.0
 info:
   title: Kathikon
@@ -175,15 +176,14 @@ paths:
           description: The job was created
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/Made'}
+              schema: {$ref: '#/components/schemas/MadeOrLines'}
               examples:
                 one: {value: {id: 7f2c4acf5e77819aa5e025f250779b6a, state: available, outcome: new}}
         '200':
           description: An earlier request with the same id already created the job. For a bulk request, all lines were stored
           content:
             application/json:
-              schema:
-                anyOf: [{$ref: '#/components/schemas/Made'}, {$ref: '#/components/schemas/MadeLines'}]
+              schema: {$ref: '#/components/schemas/MadeOrLines'}
         '207':
           description: Some lines were rejected, and the others were stored
           content:
@@ -594,7 +594,7 @@ paths:
                 type: object
                 additionalProperties: false
                 required: [job]
-                properties: {job: {anyOf: [{$ref: '#/components/schemas/Job'}, {type: 'null'}]}}
+                properties: {job: {oneOf: [{$ref: '#/components/schemas/Job'}, {type: 'null'}]}}
               example: {job: null}
         default: {$ref: '#/components/responses/Problem'}
   /v1/jobs/{id}/cause:
@@ -1724,18 +1724,12 @@ paths:
           description: The schedule was updated, or already had these settings. For a dry run, the next occurrences
           content:
             application/json:
-              schema:
-                anyOf:
-                  - {$ref: '#/components/schemas/ScheduleSet'}
-                  - type: object
-                    additionalProperties: false
-                    required: [due_at_ms]
-                    properties: {due_at_ms: {type: array, items: {$ref: '#/components/schemas/Time'}}}
+              schema: {$ref: '#/components/schemas/ScheduleSetOrPreview'}
               example: {name: nightly, outcome: changed, revision: 2}
         '201':
           description: The schedule was created
           content:
-            application/json: {schema: {$ref: '#/components/schemas/ScheduleSet'}}
+            application/json: {schema: {$ref: '#/components/schemas/ScheduleSetOrPreview'}}
         default: {$ref: '#/components/responses/Problem'}
     delete:
       operationId: deleteSchedule
@@ -2850,8 +2844,7 @@ components:
           description: |
             How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed
             time, given in milliseconds or as a duration such as `10m`. Default: `done`
-          anyOf: [{type: string, enum: [start, done]}, {type: integer, format: int64, minimum: 1, maximum: 315360000000},
-            {type: string, pattern: '^[0-9]+ ?[a-z]+$'}]
+          oneOf: [{type: string, pattern: '^(start|done|[0-9]+ ?[a-z]+)$'}, {type: integer, format: int64, minimum: 1, maximum: 315360000000}]
         batch: {$ref: '#/components/schemas/Id'}
         after:
           description: The job's dependencies, which must complete before the job becomes available
@@ -2952,6 +2945,7 @@ components:
           description: 'The id under which the job is stored. If another team uses the requested id, this is a scoped id'}
         state: {$ref: '#/components/schemas/StateOrGone'}
         outcome: {type: string, enum: [new, exists]}
+    MadeOrLines: {oneOf: [{$ref: '#/components/schemas/Made'}, {$ref: '#/components/schemas/MadeLines'}]}
     MadeMany:
       type: object
       additionalProperties: false
@@ -3444,6 +3438,13 @@ components:
         name: {$ref: '#/components/schemas/QueueName'}
         outcome: {type: string, enum: [created, changed, same]}
         revision: {type: integer, format: int64}
+    ScheduleSetOrPreview:
+      anyOf:
+        - {$ref: '#/components/schemas/ScheduleSet'}
+        - type: object
+          additionalProperties: false
+          required: [due_at_ms]
+          properties: {due_at_ms: {type: array, items: {$ref: '#/components/schemas/Time'}}}
     Batch:
       type: object
       additionalProperties: false
@@ -3733,7 +3734,7 @@ components:
       properties:
         id: {$ref: '#/components/schemas/TokenId'}
         created_at_ms: {$ref: '#/components/schemas/Time'}
-        expires_at_ms: {anyOf: [{$ref: '#/components/schemas/Time'}, {type: 'null'}]}
+        expires_at_ms: {oneOf: [{$ref: '#/components/schemas/Time'}, {type: 'null'}]}
     User:
       type: object
       additionalProperties: false
@@ -3764,7 +3765,7 @@ components:
       properties:
         name: {$ref: '#/components/schemas/UserName'}
         rights: {$ref: '#/components/schemas/Rights'}
-        token: {anyOf: [{$ref: '#/components/schemas/UserToken'}, {type: 'null'}],
+        token: {oneOf: [{$ref: '#/components/schemas/UserToken'}, {type: 'null'}],
           description: 'The request''s access token, or `null` if there is none'}
         session: {type: string, description: The value for the `Kathikon-Session` header. Returned only by `POST /v1/login`}
 

@@ -43,6 +43,11 @@ class DocumentTest(ApiTest):
             if "default" in node:
                 self.assertTrue("parameters" in path or path[-1] == "responses",
                                 f"{path}: generators require a field that has a default; state it in the description")
+            if node.keys() >= {"200", "201"}:
+                found, created = (node[status]["content"]["application/json"]["schema"] for status in ("200", "201"))
+                self.assertEqual(found, created, f"{path}: NSwag throws if a success has another type than the 200 response")
+            for part in node.get("anyOf", []):
+                self.assertEqual(part.get("type", "object"), "object", f"{path}: NSwag reads an anyOf as an object; use oneOf")
             if "enum" in node:
                 self.assertIn("type", node, f"{path}: generators need the type of an enum")
             if node.get("type") in ("integer", ["integer", "null"]) and node.get("maximum", 2**63) >= 2**31:

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Generates three TypeScript clients from a node's OpenAPI document, and compiles and runs a program with each. Needs the npm registry.
+# Generates three TypeScript clients and a C# client from a node's OpenAPI document, and compiles and runs a program with each.
+# Needs the npm registry and micromamba.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../parts.sh"
 export PATH=$scratch/node_modules/.bin:$PATH
 
-cd "$scratch" && cp "$root"/tests/integration/clients/generated/*.ts . && echo '{"private": true}' >package.json || exit 1
+cd "$scratch" && cp "$root"/tests/integration/clients/generated/*.{ts,cs} . && echo '{"private": true}' >package.json || exit 1
 quietly npm install --ignore-scripts --no-audit --no-fund openapi-typescript@7.13 openapi-fetch@0.17 @hey-api/openapi-ts@0.95 \
-  swagger-typescript-api@13.14 typescript@5.9 @types/node@20
+  swagger-typescript-api@13.14 typescript@5.9 @types/node@20 nswag@14.7
 
 start_node node
 export KTH_URL=http://${node_http[node]} KTH_TOKEN
@@ -21,3 +22,17 @@ for program in *.ts; do
   quietly unless_hung node "${program%.ts}.js"
   passed "${program%.ts}"
 done
+
+# The compiler runs without a project, so the check needs no NuGet packages.
+quietly micromamba create --yes --prefix "$scratch/dotnet" --override-channels --channel conda-forge dotnet-sdk=10 dotnet-aspnetcore=10
+export DOTNET_ROOT=$scratch/dotnet/lib/dotnet DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
+PATH=$DOTNET_ROOT:$PATH
+nswag=node_modules/nswag/bin/binaries/Net100
+quietly dotnet "$nswag/dotnet-nswag.dll" openapi2csclient /input:openapi.yaml /output:generated/Client.cs /namespace:Kathikon \
+  /GenerateOptionalPropertiesAsNullable:true /GenerateOptionalParameters:true
+quietly cp "$nswag/Newtonsoft.Json.dll" .
+libraries=(Newtonsoft.Json.dll "$DOTNET_ROOT"/packs/Microsoft.NETCore.App.Ref/*/ref/net10.0/*.dll)
+quietly dotnet "$DOTNET_ROOT"/sdk/*/Roslyn/bincore/csc.dll -warn:0 -out:nswag.dll "${libraries[@]/#/-r:}" generated/Client.cs nswag.cs
+echo '{"runtimeOptions": {"framework": {"name": "Microsoft.NETCore.App", "version": "10.0.0"}}}' >nswag.runtimeconfig.json
+quietly unless_hung dotnet nswag.dll
+passed nswag
