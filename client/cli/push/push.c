@@ -22,6 +22,7 @@ struct push {
     bool is_started;
     struct push_pool pool;
     _Atomic uint64_t throttle_log_due_ms;
+    _Atomic unsigned trusted_kinds; /* Each push_page_kind after which a ping has succeeded. */
 };
 
 struct delivery {
@@ -31,6 +32,7 @@ struct delivery {
     bool is_lease_over;
     struct push_response response;
     enum push_outcome outcome;
+    unsigned new_kind; /* The push_page_kind of the response, or 0 if that kind is trusted. */
 };
 
 /* ---- Sending ---- */
@@ -68,8 +70,10 @@ static void send_job(struct delivery *delivery)
     push_request_release(&request);
     delivery->outcome = push_response_outcome(&delivery->response);
     if (delivery->outcome != PUSH_COMPLETE) push_http_summarize(http, &delivery->response);
+    delivery->new_kind =
+        push_response_page_kind(&delivery->response) & ~atomic_load(&delivery->push->trusted_kinds);
     /* An idle connection could occupy the server thread that has to answer the ping. */
-    if (delivery->outcome >= PUSH_UNAVAILABLE) push_http_close(http);
+    if (delivery->outcome >= PUSH_UNAVAILABLE || delivery->new_kind != 0) push_http_close(http);
     push_pool_put(&delivery->push->pool, http);
 }
 
@@ -177,15 +181,34 @@ static void throttle(struct delivery *delivery)
     kth_task_snooze(delivery->task, delay_ms - MIN(rested_ms, delay_ms));
 }
 
+/* Pings the server that got the job, even if DNS now names another, and returns the status. */
+static unsigned ping(struct delivery *delivery)
+{
+    return push_monitor_ping(&delivery->push->monitor, &delivery->response.server, holds_job,
+                             delivery);
+}
+
+/* Completes the job, unless its response came from a catch-all page, which also answers pings. */
+static void settle_success(struct delivery *delivery)
+{
+    unsigned status = delivery->new_kind != 0 ? ping(delivery) : 0;
+    if (status == 204) (void)atomic_fetch_or(&delivery->push->trusted_kinds, delivery->new_kind);
+    if (status == delivery->response.status) {
+        requeue(delivery, 0, "a catch-all page seems to answer both jobs and pings");
+    } else {
+        complete(delivery);
+    }
+}
+
 /* Pings the endpoint to decide whether a failure counts against the job. */
 static void settle_failure(struct delivery *delivery)
 {
     struct push_monitor *monitor = &delivery->push->monitor;
     uint64_t begun_ms = os_now_ms();
-    bool is_up = holds_job(delivery) && push_monitor_is_up(monitor, holds_job, delivery);
+    bool is_up = holds_job(delivery) && ping(delivery) == 204;
     uint32_t delay_ms;
     bool may_be_outage =
-        !is_up || delivery->outcome == PUSH_BACKEND_LOST ||
+        !is_up || delivery->outcome == PUSH_BACKEND_LOST || delivery->response.is_host_silent ||
         (delivery->outcome == PUSH_TIMEOUT && os_now_ms() - begun_ms >= FROZEN_PING_MS);
     bool is_held = holds_job(delivery);
     if (delivery->is_lease_over) {
@@ -212,7 +235,7 @@ void push_deliver(struct push *push, struct kth_task *task)
     send_job(&delivery);
     push_monitor_end(&push->monitor, &delivery.response);
     switch (delivery.outcome) {
-    case PUSH_COMPLETE: complete(&delivery); break;
+    case PUSH_COMPLETE: settle_success(&delivery); break;
     case PUSH_DISCARD: fail(&delivery); break;
     case PUSH_UNREACHABLE: worker_requeue(task, 0); break;
     case PUSH_THROTTLE: throttle(&delivery); break;

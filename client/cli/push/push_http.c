@@ -12,6 +12,10 @@
 #define HEADERS_MAX 65536u
 #define EXCERPT_MAX 240u
 
+#define AGE_MS_MAX     10000u /* Only a new connection follows DNS or a TCP load balancer. */
+#define KEEPALIVE_S    5L
+#define SILENCE_MS_MAX 40000u /* With the ping's CONNECT_MS, a slot is free within a minute. */
+
 /* Sets an option and returns true on success. A number must be a long. */
 #define SET(http, option, value) \
     ((http)->endpoint->curl->easy_setopt((http)->easy, CURLOPT_##option, value) == CURLE_OK)
@@ -38,6 +42,13 @@ static size_t on_body(char *bytes, size_t unit, size_t count, void *data)
     return http->body_bytes > BODY_MAX ? 0 : size;
 }
 
+static int on_socket(void *sockets, curl_socket_t descriptor, curlsocktype purpose)
+{
+    (void)purpose;
+    push_sockets_add(sockets, descriptor);
+    return CURL_SOCKOPT_OK;
+}
+
 #ifdef CURL_PREREQFUNC_OK /* Since libcurl 7.80. */
 /* Prevents libcurl from silently repeating a POST whose reused connection has died.
  * NOLINTNEXTLINE(readability-non-const-parameter): libcurl defines the signature */
@@ -55,8 +66,10 @@ void push_http_close(struct push_http *http)
 {
     if (http->easy != NULL) http->endpoint->curl->easy_cleanup(http->easy);
     if (http->share != NULL) (void)http->endpoint->curl->share_cleanup(http->share);
+    if (http->resolve != NULL) http->endpoint->curl->slist_free_all(http->resolve);
     http->easy = NULL;
     http->share = NULL;
+    http->resolve = NULL;
 }
 
 void push_http_release(struct push_http *http)
@@ -75,10 +88,16 @@ static bool open_handles(struct push_http *http)
     if (http->multi == NULL) http->multi = curl->multi_init();
     http->share = curl->share_init();
     http->easy = curl->easy_init();
+    http->opened_at_ms = os_now_ms();
     if (http->multi == NULL || http->share == NULL || http->easy == NULL ||
         curl->share_setopt(http->share, CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT) != CURLSHE_OK ||
+        curl->share_setopt(http->share, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS) != CURLSHE_OK ||
         !SET(http, SHARE, http->share)) {
         return false;
+    }
+    if (http->server.entry[0] != '\0') {
+        http->resolve = curl->slist_append(NULL, http->server.entry);
+        if (http->resolve == NULL || !SET(http, RESOLVE, http->resolve)) return false;
     }
 #ifdef CURL_PREREQFUNC_OK
     http->counts_sends = SET(http, PREREQDATA, http) && SET(http, PREREQFUNCTION, on_send);
@@ -97,6 +116,8 @@ static bool open_handles(struct push_http *http)
            SET(http, SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
            SET(http, SSLCERT, options->cert_file) && SET(http, SSLKEY, options->key_file) &&
            SET(http, CONNECTTIMEOUT_MS, CONNECT_MS) && SET(http, TCP_KEEPALIVE, 1L) &&
+           SET(http, TCP_KEEPIDLE, KEEPALIVE_S) && SET(http, TCP_KEEPINTVL, KEEPALIVE_S) &&
+           SET(http, SOCKOPTFUNCTION, on_socket) && SET(http, SOCKOPTDATA, &http->sockets) &&
            SET(http, FORBID_REUSE, (long)!http->counts_sends) &&
            SET(http, USERAGENT, "kathikon/" KTH_VERSION) && SET(http, ERRORBUFFER, http->error) &&
            SET(http, HEADERFUNCTION, on_header) && SET(http, HEADERDATA, http) &&
@@ -137,20 +158,6 @@ static struct curl_slist *headers_new(struct push_endpoint *endpoint,
     return list;
 }
 
-/* Runs the transfer and returns its result, or CURLE_AGAIN if the caller stopped waiting. */
-static CURLcode transfer(struct push_http *http, bool (*keep_waiting)(void *data), void *data)
-{
-    const struct push_curl *curl = http->endpoint->curl;
-    int count;
-    while (curl->multi_perform(http->multi, &count) == CURLM_OK) {
-        const CURLMsg *done = curl->multi_info_read(http->multi, &count);
-        if (done != NULL) return done->data.result;
-        if (!keep_waiting(data)) return CURLE_AGAIN;
-        if (curl->multi_poll(http->multi, NULL, 0, PUSH_POLL_MS, NULL) != CURLM_OK) break;
-    }
-    return CURLE_OUT_OF_MEMORY;
-}
-
 static long info(const struct push_http *http, CURLINFO name)
 {
     long value = 0;
@@ -165,6 +172,42 @@ static const char *info_text(const struct push_http *http, CURLINFO name)
     return text == NULL ? "" : text;
 }
 
+static bool is_sent(const struct push_http *http)
+{
+    return http->counts_sends ? http->sends > 0 : info(http, CURLINFO_REQUEST_SIZE) > 0;
+}
+
+static uint32_t silence_ms(const struct push_http *http)
+{
+    if (!is_sent(http)) return 0;
+    return push_sockets_silence_ms(&http->sockets, info(http, CURLINFO_LOCAL_PORT));
+}
+
+/* Runs the transfer and returns its result. Returns CURLE_AGAIN if the caller stopped waiting, or if
+ * the host has vanished. */
+static CURLcode transfer(struct push_http *http, bool (*keep_waiting)(void *data), void *data)
+{
+    const struct push_curl *curl = http->endpoint->curl;
+    int count;
+    while (curl->multi_perform(http->multi, &count) == CURLM_OK) {
+        const CURLMsg *done = curl->multi_info_read(http->multi, &count);
+        if (done != NULL) return done->data.result;
+        if (!keep_waiting(data) || silence_ms(http) >= SILENCE_MS_MAX) return CURLE_AGAIN;
+        if (curl->multi_poll(http->multi, NULL, 0, PUSH_POLL_MS, NULL) != CURLM_OK) break;
+    }
+    return CURLE_OUT_OF_MEMORY;
+}
+
+/* Records which server got the request. Behind a proxy, that server is the proxy. */
+static void record_server(const struct push_http *http, struct push_server *server)
+{
+    const char *address = info_text(http, CURLINFO_PRIMARY_IP);
+    long port = info(http, CURLINFO_PRIMARY_PORT);
+    if (address[0] == '\0' || port <= 0) return;
+    (void)snprintf(server->entry, sizeof server->entry,
+                   strchr(address, ':') != NULL ? "*:%ld:[%s]" : "*:%ld:%s", port, address);
+}
+
 static void record_ending(const struct push_http *http, CURLcode code,
                           struct push_response *response)
 {
@@ -176,15 +219,18 @@ static void record_ending(const struct push_http *http, CURLcode code,
         response->ending = PUSH_ANSWERED;
         response->status = status;
         response->claims_json = strcasestr(info_text(http, CURLINFO_CONTENT_TYPE), "json") != NULL;
+        record_server(http, &response->server);
         return;
     }
     /* Half a response proves nothing, because a handler can crash after it has sent its headers. */
     response->discards = false;
     response->retry_after_ms = 0;
-    bool is_sent = http->counts_sends ? http->sends > 0 : info(http, CURLINFO_REQUEST_SIZE) > 0;
+    if (!is_sent(http)) return;
     bool gave_up =
         code == CURLE_AGAIN || http->header_bytes > HEADERS_MAX || http->body_bytes > BODY_MAX;
-    if (is_sent) response->ending = gave_up ? PUSH_ABANDONED : PUSH_BROKEN;
+    response->ending = gave_up ? PUSH_ABANDONED : PUSH_BROKEN;
+    response->is_host_silent = code == CURLE_AGAIN && silence_ms(http) > 0;
+    if (gave_up && !response->is_host_silent) record_server(http, &response->server);
 }
 
 void push_http_post(struct push_http *http, const struct push_request *request,
@@ -200,6 +246,7 @@ void push_http_post(struct push_http *http, const struct push_request *request,
     http->header_bytes = 0;
     http->body_bytes = 0;
     http->error[0] = '\0';
+    if (begun_ms >= http->opened_at_ms + AGE_MS_MAX) push_http_close(http);
     if (headers != NULL && (http->easy != NULL || open_handles(http)) &&
         SET(http, HTTPHEADER, headers) && SET(http, POSTFIELDSIZE, (long)request->body.size) &&
         SET(http, POSTFIELDS, request->body.data) &&
@@ -214,8 +261,10 @@ void push_http_post(struct push_http *http, const struct push_request *request,
     response->took_ms = http->used_at_ms - begun_ms;
 }
 
-static const char *error_of(const struct push_http *http, CURLcode code)
+static const char *error_of(const struct push_http *http, const struct push_response *response)
 {
+    CURLcode code = (CURLcode)response->curl_code;
+    if (response->is_host_silent) return "the host stopped acknowledging packets";
     if (code == CURLE_AGAIN) return "the request timed out";
     if (http->header_bytes > HEADERS_MAX) return "the headers exceed the limit of 64 KiB";
     if (http->body_bytes > BODY_MAX) return "the body exceeds the limit of 16 MiB";
@@ -256,7 +305,7 @@ void push_http_summarize(struct push_http *http, struct push_response *response)
         (void)snprintf(response->summary, sizeof response->summary, "HTTP %u%s%s", response->status,
                        body.size == 0 ? "" : ": ", sanitize_text(&body, EXCERPT_MAX, text));
     } else {
-        const char *error = error_of(http, (CURLcode)response->curl_code);
+        const char *error = error_of(http, response);
         (void)snprintf(response->summary, sizeof response->summary, "no %s: %s",
                        response->ending == PUSH_UNSENT ? "connection" : "complete response",
                        sanitize_text(&(struct kth_bytes){error, strlen(error)}, EXCERPT_MAX, text));

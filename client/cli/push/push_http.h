@@ -6,14 +6,19 @@
 #include "client/cli/push/push_endpoint.h"
 #include "client/cli/push/push_request.h"
 #include "client/cli/push/push_response.h"
+#include "client/cli/push/push_sockets.h"
 
 /* Set `endpoint`, and zero the other fields. */
 struct push_http {
     struct push_endpoint *endpoint;
     CURLM *multi;  /* Caches the parsed CA bundle, and so outlives the connection. */
-    CURLSH *share; /* Owns the socket. NULL while the connection is closed. */
+    CURLSH *share; /* Owns the socket and the DNS cache. NULL while the connection is closed. */
     CURL *easy;
-    bool counts_sends; /* libcurl calls back before it sends a request. */
+    bool counts_sends;         /* libcurl calls back before it sends a request. */
+    struct push_server server; /* Overrides DNS for the next connection. */
+    struct curl_slist *resolve;
+    struct push_sockets sockets;
+    uint64_t opened_at_ms;
     uint64_t used_at_ms;
     /* The current request. */
     struct push_response *response;

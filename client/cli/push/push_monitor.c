@@ -1,5 +1,7 @@
 #include "client/cli/push/push_monitor.h"
 
+#include <string.h>
+
 #include "client/lib/worker/worker_internal.h"
 #include "rpc/client/os.h"
 
@@ -66,6 +68,15 @@ static void ping(struct push_monitor *monitor, struct push_response *response)
     buffer_release(&response->body);
 }
 
+/* Directs the ping that has just begun. During an outage, pings follow DNS. The caller holds the lock. */
+static void take_next_server(struct push_monitor *monitor)
+{
+    static const struct push_server any = {""};
+    monitor->http.server = monitor->breaker.slots > 0 ? monitor->next_server : any;
+    monitor->next_server = any;
+    (void)pthread_cond_broadcast(&monitor->changed);
+}
+
 static void *run(void *data)
 {
     struct push_monitor *monitor = data;
@@ -80,12 +91,14 @@ static void *run(void *data)
             wait_for_change(monitor);
             continue;
         }
+        take_next_server(monitor);
         (void)pthread_mutex_unlock(&monitor->lock);
         ping(monitor, &response);
         os_random_fill(&random, sizeof random);
         (void)pthread_mutex_lock(&monitor->lock);
         if (monitor->is_stopping) break;
         push_breaker_end_ping(&monitor->breaker, &response, os_now_ms(), random);
+        monitor->failed_status = response.status == 204 ? 0 : response.status;
         if (response.status == 204) {
             monitor->logged_cause = 0;
         } else {
@@ -155,22 +168,35 @@ void push_monitor_end(struct push_monitor *monitor, const struct push_response *
     (void)pthread_mutex_unlock(&monitor->lock);
 }
 
-bool push_monitor_is_up(struct push_monitor *monitor, bool (*keep_waiting)(void *data), void *data)
+/* Requests a ping of @server and returns its number, or 0 if the next ping goes to another server. The
+ * caller holds the lock. */
+static uint64_t want_ping(struct push_monitor *monitor, const struct push_server *server)
 {
-    struct push_breaker *breaker = &monitor->breaker;
+    struct push_server *next = &monitor->next_server;
+    if (next->entry[0] == '\0') *next = *server;
+    if (server->entry[0] != '\0' && strcmp(next->entry, server->entry) != 0) return 0;
+    (void)pthread_cond_broadcast(&monitor->changed);
+    return push_breaker_want_ping(&monitor->breaker);
+}
+
+unsigned push_monitor_ping(struct push_monitor *monitor, const struct push_server *server,
+                           bool (*keep_waiting)(void *data), void *data)
+{
+    const struct push_breaker *breaker = &monitor->breaker;
     uint64_t until_ms = os_now_ms() + wait_ms_max(monitor);
+    uint64_t number = 0;
     bool is_up = false;
     (void)pthread_mutex_lock(&monitor->lock);
     uint64_t failures = breaker->failures;
-    uint64_t number = push_breaker_want_ping(breaker);
-    (void)pthread_cond_broadcast(&monitor->changed);
     while (breaker->slots > 0 && breaker->failures == failures) {
-        is_up = breaker->ping_passed >= number;
+        if (number == 0) number = want_ping(monitor, server);
+        is_up = number > 0 && breaker->ping_passed >= number;
         if (is_up || os_now_ms() >= until_ms || !keep_waiting(data)) break;
         wait_for_change(monitor);
     }
+    unsigned status = is_up ? 204 : monitor->failed_status;
     (void)pthread_mutex_unlock(&monitor->lock);
-    return is_up;
+    return status;
 }
 
 bool push_monitor_excuse(struct push_monitor *monitor, const struct kth_id *id,

@@ -13,6 +13,11 @@ enum push_ending {
 
 #define PUSH_SUMMARY_SIZE 320u
 
+/* The address and port of a server, as an entry for CURLOPT_RESOLVE. Empty stands for any server. */
+struct push_server {
+    char entry[64];
+};
+
 struct push_response {
     enum push_ending ending;
     unsigned status; /* 0 without an answer, like the next two fields. */
@@ -21,6 +26,8 @@ struct push_response {
     struct buffer body;      /* Marked as failed if the body was cut off. */
     bool has_all_headers;
     bool claims_json;
+    bool is_host_silent;       /* The host had stopped acknowledging packets. */
+    struct push_server server; /* Empty if the server is unreachable or gone. */
     uint64_t took_ms;
     int curl_code;
     char summary[PUSH_SUMMARY_SIZE]; /* Describes a failure in printable text. */
@@ -38,11 +45,22 @@ enum push_outcome {
     PUSH_FAIL,
 };
 
+/* The kinds of success that could also come from a catch-all page. Each kind is one bit. */
+enum push_page_kind {
+    PUSH_PAGE_NONE = 0,
+    PUSH_PAGE_EMPTY = 1,
+    PUSH_PAGE_MARKUP = 2,
+    PUSH_PAGE_TEXT = 4,
+};
+
 /* Applies one raw header @line to @response. @wall_ms is the current time. */
 void push_response_header(struct push_response *response, struct slice line, uint64_t wall_ms);
 
 /* Returns the outcome for the job that got @response. */
 enum push_outcome push_response_outcome(const struct push_response *response);
+
+/* Returns the kind of @response, which is PUSH_PAGE_NONE for a failure, a 204 or JSON. */
+enum push_page_kind push_response_page_kind(const struct push_response *response);
 
 /* Returns true if the handler may have outlived the request that got @response. */
 bool push_response_may_still_run(const struct push_response *response);

@@ -1,6 +1,7 @@
 """The cases of test_push.sh. They run concurrently, because they mostly wait."""
 import re
 import signal
+import socket
 import socketserver
 import ssl
 import subprocess
@@ -59,6 +60,21 @@ def test_a_response_completes_fails_or_discards(rig: Rig) -> None:
     assert job["available_at_ms"] - job["errors"][0]["at_ms"] == 3_600_000
 
 
+def test_each_kind_of_success_that_is_not_json_gets_one_ping(rig: Rig) -> None:
+    rig.work()
+    for status, body, pings in (204, "", 1), (200, "[1]", 1), (200, "OK", 2), (201, "Done", 2), (200, "", 3), (200, "\n", 3), (200, " <p>", 4):
+        reaches(rig.enqueue(status, body, {"Content-Type": "text/html"}), "completed")
+        assert rig.pings == pings, body
+    assert len(rig.seen) == 7
+
+
+def test_a_success_counts_if_the_ping_fails_with_another_status(rig: Rig) -> None:
+    rig.on_ping = lambda request: request.answer(502 if rig.seen else 204)
+    rig.work()
+    reaches(rig.enqueue(200, "OK"), "completed")
+    assert len(rig.seen) == 1 and rig.pings >= 2
+
+
 def test_throttling_snoozes_the_job_and_rests_the_slot(rig: Rig) -> None:
     delays = {rig.enqueue(429, "", {"Retry-After": "600"}): 600, rig.enqueue(503, "", {"Retry-After": "900"}): 900}
     rig.enqueue(429)
@@ -99,7 +115,7 @@ def test_endless_responses_are_cut_off(rig: Rig) -> None:
 
 def test_connections_are_reused_but_no_request_is_resent(rig: Rig) -> None:
     jobs = [rig.enqueue() for _ in range(10)]
-    rig.on_job = lambda request: request.drop() if len(rig.seen) == 10 else request.answer()
+    rig.on_job = lambda request: request.drop() if len(rig.seen) == 10 else request.answer(204)
     rig.work()
     reaches(jobs[-1], "completed")
     assert len({job["headers"]["webhook-id"] for job in rig.seen}) == 11 > len({job["peer"] for job in rig.seen})
@@ -160,6 +176,19 @@ def test_a_wrong_endpoint_gets_no_job(rig: Rig) -> None:
     assert "started_at_ms" not in api(f"jobs/{job}") and rig.log().count("\n") == 1
     rig.on_ping = lambda request: request.answer(204)
     reaches(job, "completed")
+
+
+def test_a_catch_all_page_that_appears_later_completes_no_job(rig: Rig) -> None:
+    rig.work("--concurrency", "4")
+    reaches(rig.enqueue(200, "OK"), "completed")
+    rig.on_job = rig.on_ping = lambda request: request.answer(200, "<h1>Back soon")
+    jobs = [rig.enqueue() for _ in range(10)]
+    rig.logs("a catch-all page")
+    for job in jobs:
+        reaches(job, "available")
+    rig.on_job = lambda request: request.answer(200, "7")
+    rig.on_ping = lambda request: request.answer(204)
+    assert [reaches(job, "completed")["result"] for job in jobs] == [7] * 10
 
 
 def test_an_outage_and_a_wrong_secret_cost_no_attempts(rig: Rig) -> None:
@@ -249,6 +278,71 @@ def test_an_outage_is_healthy_and_not_idle(rig: Rig) -> None:
     until(lambda: health.stat().st_mtime_ns > touched)
     rig.on_job = rig.on_ping = lambda request: request.answer(204)
     assert rig.exit_code() == 0 and api(f"jobs/{job}")["state"] == "completed"
+
+
+# ---- Endpoints that move or vanish ----
+
+def test_a_busy_connection_is_renewed_and_follows_dns(rig: Rig) -> None:
+    def stay_busy(request: Request) -> None:
+        rig.resolve("127.0.0.3")
+        time.sleep(0.5)
+        rig.enqueue()
+        request.answer(204)
+
+    rig.on_job = stay_busy
+    rig.enqueue()
+    rig.work_by_name("127.0.0.2")
+    until(lambda: "127.0.0.3" in rig.addresses)
+    assert 1 <= rig.addresses.count("127.0.0.2") <= 21 and rig.pings == 1
+
+
+def test_a_dns_change_costs_no_attempt_and_loses_no_job(rig: Rig) -> None:
+    def answer(request: Request) -> None:
+        """Moves the endpoint when the first two deliveries arrive. One old server answers 404, and the other has a catch-all page."""
+        current = f"127.0.0.{min(2 + len(rig.seen), 4)}"
+        rig.resolve(current)
+        request.answer({"127.0.0.2": 404, "127.0.0.3": 200, current: 204}[request.address()])
+
+    rig.on_job = rig.on_ping = answer
+    rig.work_by_name("127.0.0.2")
+    reaches(rig.enqueue(), "completed")
+    assert rig.addresses == ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
+
+
+def test_a_host_that_vanishes_frees_its_slots_but_a_busy_host_keeps_its_job(rig: Rig) -> None:
+    def vanish_before_the_next_request(request: Request) -> None:
+        before.enqueue()
+        request.vanish(above_bytes=60)  # Without its acknowledgment, the response would be retransmitted.
+        request.answer(204)
+
+    def vanish_during_the_request(request: Request) -> None:
+        request.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+        request.vanish()
+
+    is_free = threading.Event()
+    rig.before_body = lambda: rig.pings == 0 or is_free.wait()
+    rig.on_job = lambda request: request.answer(204)
+    unread = rig.enqueue("x" * 1_000_000)
+    rig.work()
+    reaches(unread, "executing")
+
+    before, during, limited = (Rig(f"vanish-{name}") for name in ("before", "during", "limited"))
+    before.on_job = vanish_before_the_next_request
+    during.on_job = limited.on_job = vanish_during_the_request
+    limits = {limited: 20, before: 3600, during: 3600}
+    for other, limit_s in limits.items():
+        other.enqueue()
+        other.work(f"--time-limit={limit_s}s", "--grace=0s")
+    for other in limits:
+        other.logs("requeued without counting an attempt: no complete response: the host stopped acknowledging packets")
+        other.stop()
+    for other in before, during:
+        [job] = api(f"jobs?state=scheduled&queue={other.queue}")["jobs"]
+        assert job["attempts"] == 0 and job["available_at_ms"] >= other.seen[0]["deadline_ms"]
+
+    is_free.set()
+    reaches(unread, "completed")
+    assert "requeued" not in rig.log()
 
 
 # ---- Timeouts, cancellation and shutdown ----
@@ -373,7 +467,7 @@ def test_a_proxy_is_used_only_beyond_loopback(rig: Rig) -> None:
     for rig.url, path in (rig.url, "/jobs"), (f"http://192.0.2.1:{rig.port}/jobs",) * 2:
         rig.work("--insecure", http_proxy=f"http://127.0.0.1:{rig.port}")
         reaches(rig.enqueue(), "completed")
-        assert rig.seen[-1]["path"] == path
+        assert rig.seen[-1]["path"] == path and "down" not in rig.log()
         rig.stop()
 
 

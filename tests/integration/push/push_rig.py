@@ -1,11 +1,13 @@
 """A scripted HTTP endpoint, with its own queue and push worker."""
 import base64
+import ctypes
 import hmac
 import json
 import os
 import socket
 import socketserver
 import ssl
+import struct
 import subprocess
 import threading
 import time
@@ -19,6 +21,7 @@ from typing import Any
 
 HANG_S = 60 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
 PORTS = count(8000)
+SO_ATTACH_FILTER, BPF_LOAD_LENGTH, BPF_IF_GREATER, BPF_KEEP = 26, 0x80, 0x25, 0x06
 
 
 def until(condition: Callable[[], Any]) -> Any:
@@ -57,6 +60,7 @@ class Request(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         rig = self.server.rig
+        rig.before_body()
         body = self.rfile.read(int(self.headers["Content-Length"]))
         message = f"{self.headers['webhook-id']}.{self.headers['webhook-timestamp']}.".encode() + body
         signature = "v1," + base64.b64encode(hmac.digest(rig.key, message, "sha256")).decode()
@@ -67,6 +71,7 @@ class Request(BaseHTTPRequestHandler):
             rig.on_ping(self)
         else:
             self.job = json.loads(body)
+            rig.addresses.append(self.address())
             rig.seen.append({**self.job, "headers": self.headers, "path": self.path, "peer": self.client_address})
             rig.on_job(self)
 
@@ -76,6 +81,15 @@ class Request(BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body.encode())
+
+    def address(self) -> str:
+        return str(self.connection.getsockname()[0])
+
+    def vanish(self, above_bytes: int = 0) -> None:
+        """Discards the connection's further packets above this size, like a lost host behind a TCP load balancer."""
+        steps = (BPF_LOAD_LENGTH, 0, 0, 0), (BPF_IF_GREATER, 0, 1, above_bytes), (BPF_KEEP, 0, 0, 0), (BPF_KEEP, 0, 0, above_bytes)
+        program = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+        self.connection.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, struct.pack("HP", len(steps), ctypes.addressof(program)))
 
     def drop(self) -> None:
         self.close_connection = True
@@ -113,7 +127,9 @@ class Rig:
         self.url = f"http://127.0.0.1:{self.port}/jobs"
         self.on_ping: Callable[[Request], None] = lambda request: request.answer(204)
         self.on_job: Callable[[Request], None] = lambda request: request.answer(*request.job["args"])
+        self.before_body: Callable[[], object] = lambda: None
         self.seen: list[Any] = []
+        self.addresses: list[str] = []
         self.pings = self.hangups = 0
         self.workers: list[subprocess.Popen[bytes]] = []
         self.write("log", "")
@@ -141,6 +157,15 @@ class Rig:
 
     def work(self, *flags: str, **environment: str) -> None:
         self.spawn("kathikon", "work", "--url", self.url, "--queue", self.queue, "--secret-file", self.secret_file, *flags, **environment)
+
+    def resolve(self, address: str) -> None:
+        self.write("hosts", f"{address} app.test\n")
+
+    def work_by_name(self, address: str) -> None:
+        """Starts a worker that finds the endpoint in a private hosts file, which resolve() changes."""
+        self.resolve(address)
+        self.spawn("unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', str(self.directory / "hosts"), "kathikon",
+                   "work", f"--url=http://app.test:{self.port}/", "--insecure", "--queue", self.queue, "--secret-file", self.secret_file)
 
     def exit_code(self) -> int:
         return self.workers.pop().wait(HANG_S)
