@@ -108,7 +108,7 @@ LONG_SCRIPTS := $(call scripts,workers dashboard client_ruby runbooks released_r
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
-SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor), \
+SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor operate), \
   $(sort $(wildcard tests/integration/*/test_*.sh)))
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
@@ -125,7 +125,7 @@ ifeq ($(RELEASES),)
 else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
-    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor)
+    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor operate)
 endif
 REPETITIONS := $(call scripts,relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
 ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all)

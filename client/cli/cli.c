@@ -7,8 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/commands.h"
 #include "client/cli/diagnose.h"
 #include "client/cli/token_file.h"
+#include "client/lib/core/client.h"
 #include "client/lib/core/cluster_pin.h"
 
 int cli_usage(const struct cli *cli, const char *format, ...)
@@ -123,6 +125,7 @@ bool cli_connect(struct cli *cli)
         cli_message("warning: using the default node 127.0.0.1:7600, because " URL_IGNORED);
     }
     if (cli_open(cli->nodes, cli->timeout_ms, "kathikon", &cli->client, &why) == KTH_OK) {
+        cli->client->accepts_hidden = commands_accept_hidden(cli->command);
         diagnose_begin(cli);
         return cluster_pin(cli);
     }

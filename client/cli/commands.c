@@ -20,6 +20,33 @@ const struct cli_flag global_flags[] = {
     {"version", .help = "print the version"},
     CLI_FLAGS_END};
 
+bool commands_accept_hidden(const struct cli_command *command)
+{
+    static const struct cli_command *const accepting[] = {&command_show,
+                                                          &command_jobs,
+                                                          &command_search,
+                                                          &command_errors,
+                                                          &command_running,
+                                                          &command_retry,
+                                                          &command_cancel,
+                                                          &command_dead_list,
+                                                          &command_dead_retry,
+                                                          &command_group_cancel,
+                                                          &command_cron_list,
+                                                          &command_cron_show,
+                                                          &command_batch_list,
+                                                          &command_batch_show,
+                                                          &command_batch_wait,
+                                                          &command_delete,
+                                                          &command_move,
+                                                          &command_group_move,
+                                                          NULL};
+    for (size_t i = 0; accepting[i] != NULL; i++) {
+        if (accepting[i] == command) return true;
+    }
+    return false;
+}
+
 /* Returns the number of words in @name if @argv starts with those words, and 0 otherwise. */
 static int words_match(const char *name, int argc, char **argv)
 {

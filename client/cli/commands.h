@@ -137,6 +137,9 @@ enum cli_global {
 };
 extern const struct cli_flag global_flags[];
 
+/* Returns true if @command works on jobs whose contents the `operate` permission hides. */
+bool commands_accept_hidden(const struct cli_command *command);
+
 /* These three functions print the output of `kathikon --help`, `kathikon GROUP --help` and
  * `kathikon COMMAND --help`. */
 void help_print(void);

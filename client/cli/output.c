@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "rpc/json/frameworks/envelope.h"
 #include "rpc/json/json_write.h"
 
@@ -161,6 +162,7 @@ int output_done(const struct cli *cli, const char *key, enum kth_status status, 
 void output_task(const struct kth_job *job)
 {
     output_bytes("worker", &job->worker);
+    if (job_is_hidden(job)) output_bool("contents_hidden", true);
     envelope_json(output_writer(), slice_of(job->options.data, job->options.size),
                   slice_of(job->args.data, job->args.size));
 }

@@ -6,6 +6,7 @@
 
 #include "client/cli/output.h"
 #include "raft_fsm/command/job_label.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "rpc/client/os.h"
 #include "rpc/json/frameworks/envelope.h"
 
@@ -85,6 +86,10 @@ void table_args(struct table *table, const struct kth_job *job)
 {
     struct envelope envelope;
     struct kth_bytes args = job->args;
+    if (job_is_hidden(job)) {
+        table_cell(table, "Hidden");
+        return;
+    }
     envelope_init(&envelope, slice_of(job->options.data, job->options.size),
                   slice_of(args.data, args.size));
     if (envelope.args.size > 0) args = (struct kth_bytes){envelope.args.data, envelope.args.size};

@@ -39,7 +39,7 @@ function who() {
 }
 
 async function request(method, url, body, signal, accept = "application/json") {
-  const options = {method, signal, headers: {Accept: accept, ...who()}};
+  const options = {method, signal, headers: {Accept: accept, "Kathikon-Accept-Hidden": true, ...who()}};
   if (body !== undefined) {
     options.headers["Content-Type"] = "application/json";
     options.body = JSON.stringify(body);

@@ -1,6 +1,6 @@
 // The Batches page, and the page for one batch with its members and its callback job.
 import {act, ask, bar, button, changed_ms, count, drop, el, facts, find_members, get, get_known, go, headline, lead_in, link, load_list, many,
-  may_change, next_page, note, quiet, section, send, short, span, state, STATES, table, to, under, when} from "./kit.js";
+  may_apply, next_page, note, quiet, section, send, short, span, state, STATES, table, to, under, when} from "./kit.js";
 import {parts} from "./chart.js";
 import {attempts, job_title} from "./job.js";
 import {tabs} from "./jobs.js";
@@ -122,8 +122,8 @@ const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: 
 function buttons(one) {
   const on = one.job && one.job.queue;
   return bar(
-    may_change() && ["discarded", "cancelled"].map((name) => one[name] > 0 &&
-      button(`Retry ${name} jobs…`, () => retry(one, name), {class: name === "discarded" && "main"})),
+    may_apply("retry") && ["discarded", "cancelled"].map((name) => one[name] > 0 &&
+      button(`Retry ${name} jobs…`, () => retry(one, name), {needs: "operate", class: name === "discarded" && "main"})),
     one.state === "open" && button("Close", () => act("The batch was closed.", "POST", ["batches", one.id, "close"]), {needs: "enqueue", on}),
     !one.ended_at_ms && one.need !== CANCELLED && button("Cancel…", () => cancel(one), {class: "careful", on}),
     one.ended_at_ms && button("Delete…", () => remove(one), {class: "careful", on}));

@@ -25,7 +25,7 @@ export function pause_button(kind, {name, paused}, props) {
     fields: [{name: "reason", label: "Reason (optional)", hint: "Shown to other users, along with your name", props: {maxlength: 100}}],
     submit: ({reason}) => send("POST", path, {reason: reason.trim()}), said: () => words});
   return put_button(paused ? "Resume" : kind === "queues" ? "Pause…" : "Pause", () => (paused || kind !== "queues" ? act(words, "POST", path) : why()),
-    {key: "pause", on: name, whom: name, ...props});
+    {needs: "operate", key: "pause", on: name, whom: name, ...props});
 }
 
 // Asks for confirmation, sends DELETE to `path`, and calls then() on success.

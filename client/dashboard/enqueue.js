@@ -77,7 +77,7 @@ async function enqueue(request, intent) {
     if (error.code === "conflict") throw new Error("Your earlier attempt has already enqueued the job, without your latest edits.");
     throw error;
   });
-  if (may("inspect", request.queue)) go(["jobs", id], null);
+  if (may("inspect", request.queue) || may("operate", request.queue)) go(["jobs", id], null);
   return id;
 }
 

@@ -1,6 +1,6 @@
 // The Errors page, which groups jobs by task and the type of their last error. With the `error` filter, the page groups the jobs of
 // one type by message.
-import {bar, button, clock_text, count, el, error_text, get, many, may_change, note, now, refine, site, STATES, table, to, under, when} from "./kit.js";
+import {bar, button, clock_text, count, el, error_text, get, many, may_apply, note, now, refine, site, STATES, table, to, under, when} from "./kit.js";
 import {tabs} from "./jobs.js";
 import {start_run} from "./run.js";
 
@@ -17,7 +17,7 @@ const latest = (row) => row.reason && row.reason !== error_text(row.error) && un
 function columns(at) {
   const jobs_of = (row) => where_of(at, row, states_of(at).find((state) => row[state]));
   const verb = (name, text, row, states, props) => button(text, () => start_run(name, states.map((state) => where_of(at, row, state))),
-    {class: "small", whom: `${row.worker}, ${row.reason}`, ...props});
+    {needs: "operate", class: "small", whom: `${row.worker}, ${row.reason}`, ...props});
   return [
     at.query.error ? ["Message", (row) => [to(error_text(row.error), ["jobs"], jobs_of(row), "lead"), latest(row)], "wide"] :
       ["Error", (row) => [to(error_text(row.error), ["errors"], {...at.query, worker: row.worker, error: row.error}, "lead"),
@@ -26,8 +26,9 @@ function columns(at) {
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
     ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
-    ["", (row) => may_change(at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, states_of(at)),
-      row.discarded > 0 && verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
+    ["", (row) => may_apply("retry", at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, states_of(at)),
+      row.discarded > 0 && may_apply("delete", at.query.queue) &&
+        verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
   ];
 }
 

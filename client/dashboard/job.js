@@ -71,6 +71,7 @@ function payload(job, name, title) {
 
 // Shows the job's arguments. A framework's envelope goes into a collapsed section.
 function args(job) {
+  if (job.contents_hidden) return section("Contents", note("Hidden. Viewing the job's arguments and other data requires the inspect permission."));
   if (job.task_args === undefined) return payload(job, "args", "Arguments");
   const title = FRAMEWORKS[job.framework] + " envelope";
   return [payload({args_text: job.task_args}, "args", "Arguments"), el("details", {key: "envelope"}, el("summary", title),
@@ -153,15 +154,16 @@ const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, resul
 
 function buttons(job) {
   const put = (text, onclick, kind) => button(text, onclick, {on: job.queue, class: kind});
-  const verb = (text, name, words, body, kind) => put(text, () => act(words, "POST", ["jobs", job.id, name], body), kind);
+  const operate = (text, onclick, kind) => button(text, onclick, {needs: "operate", on: job.queue, class: kind});
+  const verb = (text, name, words, body, kind) => operate(text, () => act(words, "POST", ["jobs", job.id, name], body), kind);
   const has_ended = ENDED.includes(job.state);
   return bar(
     ["retryable", "cancelled", "discarded"].includes(job.state) && verb("Retry now", "retry", "The job will be retried.", undefined, "main"),
     job.state === "scheduled" && put("Run now", () => act("The job can run now.", "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
-    has_ended && put("Run a copy", () => rerun(job)),
+    has_ended && operate("Run a copy", () => rerun(job)),
     job.state === "executing" && !job.cancel_requested && verb("Request cancellation", "cancel", "The worker was asked to cancel the job.", {request: true}),
     !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), verb("Cancel", "cancel", "The job was cancelled.")],
-    copy_button(job, has_ended),
+    !job.contents_hidden && copy_button(job, has_ended),
     has_ended && put("Delete…", () => remove(job), "careful"));
 }
 
@@ -188,7 +190,8 @@ function about(job) {
 
 function shell(job) {
   const verb = {scheduled: "cancel", available: "cancel", retryable: "retry", cancelled: "retry", discarded: "retry"}[job.state];
-  const lines = [`kathikon show ${job.id}`, `curl ${location.origin}/v1/jobs/${job.id}`];
+  const header = job.contents_hidden ? "-H 'Kathikon-Accept-Hidden: true' " : "";
+  const lines = [`kathikon show ${job.id}`, `curl ${header}${location.origin}/v1/jobs/${job.id}`];
   if (verb) lines.push(`kathikon ${verb} ${job.id}`, `curl -X POST ${location.origin}/v1/jobs/${job.id}/${verb}`);
   return el("details", {key: "shell"}, el("summary", "Command line"),
     el("pre", {tabindex: "0", "aria-label": "Commands"}, lines.join("\n")));
@@ -208,7 +211,7 @@ export default {
     if (job.state === "executing" && may("monitor", "*")) job.by = await find_worker(job.session, signal);
     job.waiting = ENDED.includes(job.state) || job.state === "executing" ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
     if (job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = await visibility_ms(job, signal);
-    if (job.started_at_ms && job.state !== "completed") {
+    if (job.started_at_ms && job.state !== "completed" && !job.contents_hidden) {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));
     }
     await load_upstream(job);

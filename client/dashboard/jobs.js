@@ -1,6 +1,6 @@
 // The Jobs page: a filtered list with actions for the selected jobs or for all matching jobs.
-import {allowed_link, ask, bar, brief, button, clock_text, count, duration, el, error_text, get, headline, held_rows, many, may, may_change, note, now,
-  refine, say, send, short, sign, site, state, STATES, table, tag, to, under, until, when} from "./kit.js";
+import {allowed_link, ask, bar, brief, button, clock_text, count, duration, el, error_text, get, get_known, headline, held_rows, many, may,
+  may_apply, note, now, refine, say, send, short, sign, site, state, STATES, table, tag, to, under, until, when} from "./kit.js";
 import {enqueue_button} from "./enqueue.js";
 import {attempts, job_texts, job_title} from "./job.js";
 import {unwrap_previews} from "./preview.js";
@@ -68,7 +68,8 @@ function filter_line(at) {
         typing = setTimeout(() => refine({[name]: value.trim(), cursor: null}), 300);
       }, ...props}));
   return el("div.filters", {role: "search", key: "filters"},
-    input("text", "Id or text", {class: "search"}), input("worker", "Task"), input("queue", "Queue", {list: "queue-names"}), input("tag", "Tag"),
+    input("text", may("inspect", at.query.queue) ? "Id or text" : "Id", {class: "search"}),
+    input("worker", "Task"), input("queue", "Queue", {list: "queue-names"}), input("tag", "Tag"),
     input("group", "Group"),
     el("datalist", {id: "queue-names"}, site.queues.map((queue) => el("option", {value: queue.name, key: queue.name}))),
     ["error", "session"].filter((name) => at.query[name]).map((name) => el("p.only", {key: name}, name === "error" ? "Only this error: " : "Only this worker: ",
@@ -94,15 +95,17 @@ async function do_picked(verb, extra, rows) {
   }
 }
 
+const verbs_of = ({state: name, queue}) => (VERBS[name] ?? []).filter(([verb]) => may_apply(verb, queue));
+
 function actions(where, total, rows) {
-  if (rows.length === 0 || !where.state || !may_change(where.queue)) return null;
-  const verbs = VERBS[where.state];
+  const verbs = verbs_of(where);
+  if (rows.length === 0 || verbs.length === 0) return null;
   const some = picked.size > 0;
   const whom = some ? count(picked.size) + " selected" : total === null ? "all matching jobs" : (total === 1 ? "" : "all ") + many(total, "job");
   return [
     verbs.map(([verb, label, extra]) => button(label.replace("*", whom) + (some && verb !== "delete" ? "" : "…"),
       () => (some ? do_picked(verb, extra, rows) : start_run(verb, where, extra)),
-      {key: verb, class: verb === "delete" && "careful"})),
+      {needs: "operate", key: verb, class: verb === "delete" && "careful"})),
     some && el("button.plain", {key: "none", onclick: () => {
       picked.clear();
       site.redraw();
@@ -130,7 +133,7 @@ function columns(where, at_ms) {
   return [
     ["Job", (job) => [
       job.has_left ? job_title(job, tag("has changed")) : job_title(job),
-      last(job) && under(headline(last(job).reason)), under(job.args_start || short(job.id))], "wide"],
+      last(job) && under(headline(last(job).reason)), under(job.args_start || short(job.id), job.contents_hidden && " · Hidden")], "wide"],
     where.state ? TIMES[where.state] && [...TIMES[where.state], "n"] : ["State", (job) => (job.has_left ? "–" : state(job.state))],
     ["Queue", (job) => to(job.queue, ["queues", job.queue]), "low"],
     where.state && ["Attempts", attempts, "n low"],
@@ -167,6 +170,16 @@ function refresh_row(row, {jobs, displaced, whole}) {
   return {...job, args_start: row.args_start, errors: row.errors.length > 0 ? job.errors : []};
 }
 
+// Replaces a text search for a user from whom job contents are hidden. Such a user can still find a job by its id.
+async function look_up(where, signal) {
+  const job = /^[0-9a-f]{32}$/i.test(where.text) && await get_known(["jobs", where.text], signal);
+  const jobs = job && (where.state || job.state) === job.state ? [{...job, since_at_ms: job.history.at(-1)?.at_ms ?? job.inserted_at_ms}] : [];
+  const counts = Object.fromEntries(Object.keys(STATES).map((name) => [name, Number(job?.state === name)]));
+  const page = {jobs, counts, whole: true, cursor: null, displaced: [], at_ms: now(), is_lookup: true};
+  show(where, page);
+  return page;
+}
+
 const status = (at_ms, is_held) => el("div.pages.status", {key: "status"},
   note("Updated at ", clock_text(at_ms), ".", is_held && " Rows stay in place while you use them."),
   el("button.small", {onclick: site.again}, "Refresh"));
@@ -176,6 +189,7 @@ export default {
   pace_ms: (took_ms) => Math.min(Math.max(2000, REST_FACTOR * took_ms), 60000),
   async load(at, signal) {
     const where = where_of(at);
+    if (where.text && !may("inspect", where.queue) && may("operate", where.queue)) return look_up(where, signal);
     const is_same = shown === JSON.stringify(where);
     const search = (more) => get(["jobs", "search"],
       {...where, worker: undefined, task: where.worker, order: at.query.order, cursor: at.query.cursor, limit: PAGE, ...more}, signal);
@@ -197,13 +211,14 @@ export default {
     return [
       tabs(counts, at.query, where.state, "jobs", ["", ...Object.keys(STATES)]),
       filter_line(at),
-      bar(enqueue_button(where.queue, where.worker), actions(where, counted.whole ? counts[where.state] : null, rows)),
+      bar(enqueue_button(where.queue, where.worker),
+        (!page.is_lookup || picked.size > 0) && actions(where, counted.whole ? counts[where.state] : null, rows)),
       status(at_ms, held),
       table({
         label: label_of(where), columns: cols, rows, name: (job) => job.task ?? job.worker,
         sort: at.query.order === "oldest" ? by : "-" + by,
         on_sort: (sort) => refine({order: sort.startsWith("-") ? "" : "oldest", cursor: null}),
-        picked: where.state && may("manage") && may_change(where.queue) && picked,
+        picked: verbs_of(where).length > 0 && picked,
         on_pick(ids, is_picked) {
           for (const id of ids) {
             if (is_picked) picked.add(id);
@@ -212,7 +227,8 @@ export default {
           site.redraw();
         },
         below: (job) => opened.has(job.id) && (opened.get(job.id) ? job_texts(opened.get(job.id)) : "…"),
-        empty: is_narrow(where) || where.queue ? "No jobs match." : where.state ? `There are no ${where.state} jobs.` : "There are no jobs.",
+        empty: page.is_lookup ? "No job has that id. Searching for text requires the inspect permission." :
+          is_narrow(where) || where.queue ? "No jobs match." : where.state ? `There are no ${where.state} jobs.` : "There are no jobs.",
       }),
       el("div.pages",
         note(!whole && "The search timed out, so the list is incomplete. Filter by queue to narrow it."),

@@ -11,7 +11,7 @@ import {find_worker} from "./workers.js";
 function repair(fix) {
   if (fix.queue) {
     return button(fix.text, () => act(`Queue ${fix.queue} was resumed.`, "POST", ["queues", fix.queue, "resume"]),
-      {on: fix.queue});
+      {needs: "operate", on: fix.queue});
   }
   return to(fix.text, fix.path, fix.query, "button");
 }

@@ -13,8 +13,9 @@ function preview(job, name) {
   return line.length > PREVIEW_MAX ? line.slice(0, PREVIEW_MAX) + "…" : line;
 }
 
-// Returns {args, result} for a row of a list. Both are empty if the job has been deleted.
+// Returns {args, result} for a row of a list. Both are empty if the job has been deleted. Without args, a list shows the job's id.
 export async function load_preview(row, signal) {
+  if (row.contents_hidden) return {args: "", result: "Hidden"};
   const key = [row.id, row.seq, row.completed_at_ms].join();
   if (cache.has(key)) return cache.get(key);
   const job = await get_known(["jobs", row.id], signal, {payloads: "text"}) || {};

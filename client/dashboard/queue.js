@@ -120,7 +120,7 @@ export default {
         pause_button("queues", queue, {class: queue.paused && "main"}),
         enqueue_button(queue.name),
         button("Settings…", () => change(queue), {on: queue.name}),
-        queue.counts.available > 0 && button("Cancel available jobs…", () => start_run("cancel", where), {on: queue.name}),
+        queue.counts.available > 0 && button("Cancel available jobs…", () => start_run("cancel", where), {needs: "operate", on: queue.name}),
         queue.counts.discarded + queue.counts.retryable > 0 && to("View errors", ["errors"], {queue: queue.name}, "button"),
         !has_jobs && button("Delete…", () => remove(queue), {on: queue.name})),
       tabs(queue.counts, {queue: queue.name}),

@@ -54,7 +54,7 @@ export async function report(words, change) {
 
 export const act = (words, method, path, body) => report(words, send(method, path, body));
 
-const IMPLIED = {manage: ["inspect", "monitor"], inspect: ["monitor"]};
+const IMPLIED = {manage: ["inspect", "operate", "monitor"], inspect: ["monitor"], operate: ["monitor"]};
 
 // Returns true if the user has the permission `verb` on the named queue or schedule. The name "*" requires the permission on all
 // queues. Without a name, the permission on any queue is enough.
@@ -66,7 +66,7 @@ export function may(verb, name) {
   });
 }
 
-export const only_monitors = (queue) => Boolean(site.me) && may("monitor", queue) && !may("inspect", queue);
+export const only_monitors = (queue) => Boolean(site.me) && may("monitor", queue) && !may("inspect", queue) && !may("operate", queue);
 
 const JOB_PAGES = ["jobs", "errors", "schedules", "batches", "events"];
 
@@ -74,8 +74,11 @@ const JOB_PAGES = ["jobs", "errors", "schedules", "batches", "events"];
 export const may_open = (path, query) => !JOB_PAGES.includes(path[0]) || !only_monitors(query?.queue);
 export const allowed_link = (path, query) => may_open(path, query) && link(path, query);
 
-// Returns true if the user can manage `queue`, or every queue with visible jobs if `queue` is not given.
-export const may_change = (queue) => (queue ? may("manage", queue) : site.queues.every(({name}) => may("manage", name) || only_monitors(name)));
+// Returns true if the user may apply `action` to the jobs of `queue`, or to all visible jobs if `queue` is not given.
+export function may_apply(action, queue) {
+  const verb = ["retry", "cancel"].includes(action) ? "operate" : "manage";
+  return may(verb, queue) && (Boolean(queue) || site.queues.every(({name}) => may(verb, name) || only_monitors(name)));
+}
 
 // The second click of a double click must not repeat a change, or press a button that has just appeared under the pointer.
 export const is_first_click = (event) => event.detail < 2;

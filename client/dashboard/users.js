@@ -30,7 +30,7 @@ async function edit(user, users) {
     title: user ? "Permissions for " + user.name : "New user", button: "Save",
     body: user && "Saving closes this user's open connections and interrupts their pending requests.",
     fields: [!user && {name: "name", label: "Name"}, {name: "lines", label: "Permissions, one per line", kind: "area", value: user ? user.rights.join("\n") : "inspect:*",
-      hint: "For example enqueue,claim:mail.*, manage:* or monitor:*. The cluster permission allows everything"}].filter((one) => one),
+      hint: "For example enqueue,claim:mail.*, operate:pay.* or monitor:*. The cluster permission allows everything"}].filter((one) => one),
     async submit({name = user.name, lines}) {
       if (!user && users.some((one) => one.name === name)) throw new Error(`User ${name} already exists.`);
       await send("PUT", ["users", name], {rights: lines.split("\n").map((line) => line.trim()).filter((line) => line)});

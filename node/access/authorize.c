@@ -1,5 +1,6 @@
 #include "node/access/authorize.h"
 
+#include "node/access/hidden_contents.h"
 #include "node/access/new_ids.h"
 #include "node/access/resolve.h"
 #include "node/access/scoped_ids.h"
@@ -8,6 +9,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/queries/operate.h"
 
 /* Byte offset of the second id in an encoded command, such as the id of a parent batch. */
 #define EXTRA_ID_AT (COMMAND_HEADER_BYTES + sizeof(struct kth_id))
@@ -21,7 +23,7 @@ static const char *verb_text(uint8_t verbs)
     if ((verbs & COMMAND_VERB_INSPECT) != 0) return "inspect";
     if ((verbs & COMMAND_VERB_ENQUEUE) != 0) return "enqueue to";
     if ((verbs & COMMAND_VERB_CLAIM) != 0) return "claim from";
-    return verbs == COMMAND_VERB_MONITOR ? "monitor" : "manage";
+    return (verbs & COMMAND_VERB_MONITOR) != 0 ? "monitor" : "manage";
 }
 
 /* Returns KTH_ERR_REFUSED with a message such as "user 'ci' may not claim from queue 'mail'". @kind
@@ -228,11 +230,11 @@ static enum kth_status on_new_batch(struct authorization *a, struct error *err)
 
 /* Rejects a list of jobs in a queue that the caller may only monitor. The caller has seen the queue,
  * so "not found" would mean that the queue was deleted, and a dump would silently omit its jobs. */
-static enum kth_status on_listed_queue(const struct authorization *a, struct slice queue,
-                                       struct error *err)
+static enum kth_status on_listed_queue(const struct authorization *a, uint8_t verbs,
+                                       struct slice queue, struct error *err)
 {
     bool is_seen = queue.size > 0 && rights_allow(&a->caller->rights, COMMAND_VERB_MONITOR, queue);
-    return is_seen ? on_queue(a, COMMAND_VERB_INSPECT, queue, err) : KTH_OK;
+    return is_seen ? on_queue(a, verbs, queue, err) : KTH_OK;
 }
 
 /* Checks the queues that a query lists, or resolves the id of its job or batch. */
@@ -240,10 +242,8 @@ static enum kth_status on_query(struct authorization *a, uint8_t verbs, struct e
 {
     if (a->fsm == NULL) return KTH_OK; /* The query will fail because the node is starting. */
     switch (a->command->type) {
-    case QUERY_QUEUES:
-        return on_any(a, query_page_verbs(QUERY_QUEUES, &a->command->query_page), err);
-    case QUERY_JOBS: return on_listed_queue(a, a->command->query_jobs.queue, err);
-    case QUERY_FIND: return on_listed_queue(a, a->command->query_find.search.queue, err);
+    case QUERY_JOBS: return on_listed_queue(a, verbs, a->command->query_jobs.queue, err);
+    case QUERY_FIND: return on_listed_queue(a, verbs, a->command->query_find.search.queue, err);
     case QUERY_JOB:
     case QUERY_JOB_ROW:
     case QUERY_CAUSE:
@@ -442,9 +442,8 @@ static enum kth_status set_paused_by(struct authorization *a, struct error *err)
     return KTH_OK;
 }
 
-static enum kth_status check_permissions(struct authorization *a, struct error *err)
+static enum kth_status check_permissions(struct authorization *a, uint8_t verbs, struct error *err)
 {
-    uint8_t verbs = (uint8_t)command_info(a->command->type)->verb;
     if (a->command->type == COMMAND_QUEUE_PAUSE) {
         enum kth_status status = set_paused_by(a, err);
         if (status != KTH_OK) return status;
@@ -474,19 +473,21 @@ static enum kth_status check_permissions(struct authorization *a, struct error *
         if (about != NODE_ABOUT_SPARE) return on_queue(a, verbs, slice_of(NULL, 0), err);
     }
     enum kth_status status = on_any(a, verbs, err);
-    return status == KTH_OK ? on_query(a, verbs, err) : status;
+    if (status == KTH_OK) status = on_query(a, verbs, err);
+    return hidden_contents_are_requested(a, verbs) ? hidden_contents_reject(err) : status;
 }
 
-static enum kth_status authorize_plain(struct authorization *a, struct error *err)
+static enum kth_status authorize_plain(struct authorization *a, uint8_t verbs, struct error *err)
 {
-    enum kth_status status = check_permissions(a, err);
+    enum kth_status status = check_permissions(a, verbs, err);
     if (status == KTH_OK) status = decode_rewritten(a, err);
     if (status != KTH_OK || !namespaces_are_needed(a)) return status;
     status = namespaces_assign(a, err);
     return status == KTH_OK ? decode_rewritten(a, err) : status;
 }
 
-/* Authorizes and rewrites the previewed command, exactly as if the caller had sent it. */
+/* Authorizes and rewrites the previewed command as if the caller had sent it, except that the
+ * `operate` permission does not count. */
 static enum kth_status authorize_preview(struct authorization *a, struct error *err)
 {
     struct command command;
@@ -494,7 +495,8 @@ static enum kth_status authorize_preview(struct authorization *a, struct error *
     preview_decode(&a->command->query_preview, &command);
     struct authorization inner = {
         .caller = a->caller, .fsm = a->fsm, .command = &command, .bytes = command.bytes};
-    enum kth_status status = authorize_plain(&inner, err);
+    uint8_t verbs = (uint8_t)command_info(command.type)->verb;
+    enum kth_status status = authorize_plain(&inner, verbs, err);
     if (status == KTH_OK && inner.own.size > 0) {
         buffer_init(&a->own, KTH_COMMAND_BYTES_MAX);
         command_encode_query_preview(&a->own, &(struct query_preview){inner.bytes});
@@ -520,7 +522,7 @@ static enum kth_status authorize_actions(struct authorization *a, struct error *
                                       .proposed = a->proposed,
                                       .command = &action,
                                       .bytes = action.bytes};
-        status = authorize_plain(&inner, err);
+        status = authorize_plain(&inner, command_verbs(&action), err);
         if (status == KTH_OK && inner.own.size > 0) {
             const struct kth_id id = id_at(&inner, COMMAND_HEADER_BYTES);
             status = put_id(a, offset_of(a, action.bytes.data) + COMMAND_HEADER_BYTES, &id, err);
@@ -533,5 +535,6 @@ static enum kth_status authorize_actions(struct authorization *a, struct error *
 enum kth_status authorize(struct authorization *a, struct error *err)
 {
     if (a->command->type == COMMAND_ACTIONS) return authorize_actions(a, err);
-    return a->command->type == QUERY_PREVIEW ? authorize_preview(a, err) : authorize_plain(a, err);
+    if (a->command->type == QUERY_PREVIEW) return authorize_preview(a, err);
+    return authorize_plain(a, command_verbs(a->command), err);
 }

@@ -97,7 +97,7 @@ static bool could_be_generated(const struct authorization *a, struct resolve_req
                                const struct kth_id *id)
 {
     bool manages_job = request.purpose == RESOLVE_TARGET && !request.is_batch &&
-                       request.verbs == COMMAND_VERB_MANAGE;
+                       (request.verbs & COMMAND_VERB_MANAGE) != 0;
     return manages_job && (a->caller->rights.everywhere & request.verbs) == 0 &&
            hashed_id_is_v8(id) && !scoped_id_is_marked(id) &&
            id_lookup(a, false, id).presence != ID_STORED;

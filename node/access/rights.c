@@ -8,8 +8,8 @@
 static uint8_t with_implied(uint8_t verbs)
 {
     if ((verbs & COMMAND_VERB_CLUSTER) != 0) return rights_all().everywhere;
-    if ((verbs & COMMAND_VERB_MANAGE) != 0) verbs |= COMMAND_VERB_INSPECT;
-    if ((verbs & COMMAND_VERB_INSPECT) != 0) verbs |= COMMAND_VERB_MONITOR;
+    if ((verbs & COMMAND_VERB_MANAGE) != 0) verbs |= COMMAND_VERB_INSPECT | COMMAND_VERB_OPERATE;
+    if ((verbs & (COMMAND_VERB_INSPECT | COMMAND_VERB_OPERATE)) != 0) verbs |= COMMAND_VERB_MONITOR;
     return verbs;
 }
 
@@ -86,7 +86,8 @@ struct slice rights_owner_pattern(const struct rights *rights)
     if ((rights->everywhere & COMMAND_VERB_ENQUEUE) != 0) return home;
     while (user_right_next(&list, &right)) {
         if ((right.verbs & COMMAND_VERB_ENQUEUE) != 0) return right.pattern;
-        if (home.size == 0 && right.verbs != COMMAND_VERB_MONITOR) home = right.pattern;
+        bool counts = (right.verbs & ~(COMMAND_VERB_MONITOR | COMMAND_VERB_OPERATE)) != 0;
+        if (home.size == 0 && counts) home = right.pattern;
     }
     return home;
 }

@@ -26,8 +26,8 @@ struct rights rights_of(struct slice list);
  * pattern, and it is the owner of the user's batches that have no callback job.
  *
  * The result is the first pattern that allows enqueueing, or the user's first pattern if none does.
- * Returns an empty slice if the user may enqueue to all queues or has no permissions. A
- * permission that only allows monitoring is ignored. */
+ * Returns an empty slice if the user may enqueue to all queues or has no permissions. The verbs
+ * `monitor` and `operate` are ignored. */
 struct slice rights_owner_pattern(const struct rights *rights);
 
 /* Returns a struct rights that allows every verb on every queue. Its `list` field is empty. */

@@ -5,6 +5,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/view/error_kind.h"
 
 #define DECAY_MS       300000u
@@ -281,7 +282,7 @@ static void put_recent(const struct top_names *names, bool are_queues,
         struct history_recent row = {.name = top_name_text(named)};
         const struct slice queue = are_queues ? row.name : slice_of(NULL, 0);
         if (!sees(visible, queue)) continue;
-        if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
+        if (visible == NULL || visible->sees(visible, queue, VERBS_SHOWING_JOBS)) {
             row.error_at_ms = named->error_at_ms;
             row.error = slice_of(named->error, named->error_size);
         }

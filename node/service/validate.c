@@ -78,8 +78,10 @@ static enum kth_status check_feature(const struct node_service *service, enum fe
 static enum kth_status check_user(const struct node_service *service, const struct caller *caller,
                                   const struct command_user_set *set, struct error *err)
 {
-    if (set->knows_monitor && !user_rights_have_monitor(set->rights)) {
-        enum kth_status status = check_feature(service, FEATURE_MONITOR, err);
+    if (set->version > user_rights_version(set->rights)) {
+        enum feature feature =
+            set->version == USER_VERSION_MONITOR ? FEATURE_MONITOR : FEATURE_OPERATE;
+        enum kth_status status = check_feature(service, feature, err);
         if (status != KTH_OK) return status;
     }
     bool closes = (set->what & USER_SET_RIGHTS) != 0 &&

@@ -68,7 +68,7 @@ enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uin
 static void put_row(const struct fsm *fsm, uint16_t type, uint32_t slot, struct buffer *out)
 {
     size_t begin = result_begin(out, type);
-    view_batch_put(fsm, slot, COMMAND_VERSION, out);
+    view_batch_put(fsm, slot, COMMAND_VERSION, NULL, out);
     result_end(out, begin);
 }
 
@@ -261,7 +261,7 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
     if (!batch_has_ended(batch)) transition_batch_cancel(fsm, slot);
     size_t size = cancel_members(fsm, slot, cancel->limit, cancel->cursor, cursor);
     size_t begin = result_begin(out, command->type);
-    view_batch_put(fsm, slot, COMMAND_VERSION, out);
+    view_batch_put(fsm, slot, COMMAND_VERSION, NULL, out);
     buffer_put_slice16(out, slice_of(cursor, size));
     result_end(out, begin);
 }

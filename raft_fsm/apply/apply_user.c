@@ -6,6 +6,9 @@
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition_user.h"
 
+#define WHY_UNSEEN(verb, release)                                                             \
+    "the user has the " verb " permission, which this client cannot show; change the user's " \
+    "permissions with release " release " or later"
 #define WHY_NONE "no user has that name"
 
 /* If the feature level is too low for users, writes an error result and returns true. */
@@ -57,18 +60,22 @@ static enum kth_status add_token(const struct fsm *fsm, struct user *user, uint3
     return KTH_OK;
 }
 
-/* Replaces the permissions of @user. An older client lists users without their monitor permissions,
- * so it would drop those permissions unknowingly. */
+/* Replaces the permissions of @user. An older client lists users without the later verbs, so it
+ * would drop those verbs unknowingly. */
 static enum kth_status set_rights(struct user *user, const struct command_user_set *set,
                                   const char **why)
 {
-    if (!set->knows_monitor && user_rights_have_monitor(set->rights)) {
-        *why = "the monitor permission requires version 2 of this command";
+    uint8_t wanted = user_rights_version(set->rights);
+    uint8_t stored = user_rights_version(user_rights(user));
+    if (set->version < wanted) {
+        *why = wanted == USER_VERSION_MONITOR
+                   ? "the monitor permission requires version 2 of this command"
+                   : "the operate permission requires version 3 of this command";
         return KTH_ERR_INVALID;
     }
-    if (!set->knows_monitor && user_rights_have_monitor(user_rights(user))) {
-        *why = "the user has the monitor permission, which this client cannot show; change the "
-               "user's permissions with release 0.6.0 or later";
+    if (set->version < stored) {
+        *why = stored == USER_VERSION_MONITOR ? WHY_UNSEEN("monitor", "0.6.0")
+                                              : WHY_UNSEEN("operate", "0.7.0");
         return KTH_ERR_CONFLICT;
     }
     user_set_rights(user, set->rights, set->right_count);

@@ -5,6 +5,7 @@
 #include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/layout.h"
+#include "raft_fsm/command/queries/operate.h"
 
 #define NO_JOBS SIZE_MAX
 
@@ -51,7 +52,8 @@ enum kth_status command_check_version(const uint8_t *header, const char **why)
         *why = "the command version is newer than this node supports";
         return KTH_ERR_VERSION;
     }
-    if (version < COMMAND_VERSION || header[HEADER_ZERO] != 0) {
+    uint8_t flags_max = query_can_hide(header) ? QUERY_ACCEPTS_HIDDEN : 0;
+    if (version < COMMAND_VERSION || header[HEADER_FLAGS] > flags_max) {
         *why = "the command header is corrupt";
         return KTH_ERR_FORMAT;
     }
@@ -80,7 +82,7 @@ void command_note_version(struct command *command, uint16_t type, uint8_t versio
         command->change.is_strict = version == 4;
         command->change.is_postponement = version == 3;
         break;
-    case COMMAND_USER_SET: command->user_set.knows_monitor = version == 2; break;
+    case COMMAND_USER_SET: command->user_set.version = version; break;
     case QUERY_QUEUES:
     case QUERY_USERS: command->query_page.version = version; break;
     case QUERY_SCHEDULE: command->schedule_name.is_whole = version == 2; break;
@@ -165,9 +167,9 @@ static void ignore_labels(struct buffer *search)
     search->data[HEADER_VERSION] = version_up_to(search->data, COMMAND_VERSION_LEVEL_4);
 }
 
-void command_allow_monitor(struct buffer *command)
+void command_allow_all_verbs(struct buffer *command)
 {
-    if (!command->failed) command->data[HEADER_VERSION] = 2;
+    if (!command->failed) command->data[HEADER_VERSION] = USER_VERSION_OPERATE;
 }
 
 void command_encode_inspectable_queues(struct buffer *to, const struct query_page *page)
@@ -186,20 +188,19 @@ void command_encode_unknown_tasks(struct buffer *to, const struct query_causes *
 
 uint8_t query_page_verbs(uint16_t type, const struct query_page *page)
 {
-    if (type == QUERY_QUEUES && page->version == 2) return COMMAND_VERB_INSPECT;
+    if (type == QUERY_QUEUES && page->version == 2) return VERBS_SHOWING_JOBS;
     return (uint8_t)command_info(type)->verb;
 }
 
-/* Returns true if @command has version 2, and version 1 with the same body can replace it. */
-static bool falls_back_to_version_1(const struct command *command)
+/* Returns true if the previous version with the same body can replace @command. */
+static bool falls_back_one_version(const struct command *command)
 {
     switch (command->type) {
     case COMMAND_SNOOZE: return command->snooze.resets_attempts;
     case COMMAND_USER_SET:
-        return command->user_set.knows_monitor &&
-               !user_rights_have_monitor(command->user_set.rights);
+        return command->user_set.version > user_rights_version(command->user_set.rights);
     case QUERY_QUEUES:
-    case QUERY_USERS: return command->query_page.version == 2;
+    case QUERY_USERS: return command->query_page.version > COMMAND_VERSION;
     default: return false;
     }
 }
@@ -215,8 +216,8 @@ bool command_lower_to_level_4(struct buffer *command)
         command->size -= OPEN_PROCESS_BYTES;
         command_end(command, 0);
         command->data[HEADER_VERSION] = old.session_open.version;
-    } else if (falls_back_to_version_1(&old)) {
-        command->data[HEADER_VERSION] = COMMAND_VERSION;
+    } else if (falls_back_one_version(&old)) {
+        command->data[HEADER_VERSION]--;
     } else if ((old.type == COMMAND_CHANGE && old.change.is_strict) ||
                (old.type == COMMAND_QUEUE_PURGE && old.queue_purge.closes_queue)) {
         command->data[HEADER_VERSION] = 2;

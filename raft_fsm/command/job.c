@@ -8,6 +8,7 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/queries/operate.h"
 
 _Static_assert(KTH_JOB_ERRORS_MAX == KTH_ERRORS_MAX, "job.h is installed alone, limits.h is not");
 _Static_assert(KTH_JOB_HISTORY_MAX == KTH_HISTORY_MAX, "job.h is installed alone");
@@ -134,7 +135,8 @@ static bool job_is_valid(const struct kth_job *job)
     if (!text_is_printable_utf8(slice_from(job->worker))) return false;
     if (job->args.size > KTH_ARGS_MAX || job->args_raw > KTH_ARGS_MAX) return false;
     if (job->result.size > KTH_RESULT_MAX) return false;
-    if (job_options_error(slice_from(job->options)) != NULL) return false;
+    const struct slice options = slice_from(job->options);
+    if (job_options_version_error(options, OPTIONS_VERSION_RESULT) != NULL) return false;
     if (job->percent > 100 || job->note.size > KTH_NOTE_MAX) return false;
     return history_is_valid(job);
 }

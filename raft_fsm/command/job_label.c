@@ -1,6 +1,7 @@
 #include "raft_fsm/command/job_label.h"
 
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/queries/operate.h"
 
 /* Returns the rest of @text if it has @word at @offset, or else an empty slice. */
 static struct slice after(struct slice text, size_t offset, struct slice word)
@@ -29,7 +30,11 @@ struct slice job_label(struct slice options, struct slice otherwise,
 {
     struct slice meta;
     size_t offset = job_option_find(options, JOB_OPTION_META, &meta) ? job_label_offset(meta) : 0;
-    if (offset == 0) return otherwise;
+    if (offset == 0) {
+        struct slice kept;
+        return job_option_find(options, JOB_OPTION_HIDDEN, &kept) && kept.size > 0 ? kept
+                                                                                   : otherwise;
+    }
     const struct slice text = after(meta, offset, slice_text(",\"" JOB_LABEL_KEY "\":\""));
     struct slice label = {.data = memory};
     for (size_t at = 0; at < text.size; at++) {

@@ -22,7 +22,7 @@ size_t job_label_offset(struct slice meta);
 /* Returns true if the job with @options was sent through the SQS API. */
 bool job_options_are_message(struct slice options);
 
-/* Returns the job's label, which is printable UTF-8 in @memory, or @otherwise if it has none. */
+/* Returns the job's label, which is printable UTF-8 in @memory or @options, or else @otherwise. */
 struct slice job_label(struct slice options, struct slice otherwise,
                        uint8_t memory[KTH_WORKER_NAME_MAX]);
 

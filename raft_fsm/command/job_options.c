@@ -5,6 +5,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job_rules.h"
+#include "raft_fsm/command/queries/operate.h"
 
 const char *const job_after_failed_names[] = {"cancel", "run", "wait", NULL};
 
@@ -95,6 +96,10 @@ static const char *option_error(uint8_t kind, struct slice value)
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
     case JOB_OPTION_GROUP: return job_group_value_error(value);
     case JOB_OPTION_EXPIRY: return job_expiry_value_error(value);
+    case JOB_OPTION_HIDDEN:
+        return value.size <= KTH_WORKER_NAME_MAX && text_is_printable_utf8(value)
+                   ? NULL
+                   : "the label is not a valid task name";
     case JOB_OPTION_CALLED_AT:
         return value.size == 8 && call_time_of(value) >= 1 && call_time_of(value) <= KTH_TIME_MS_MAX
                    ? NULL
@@ -135,6 +140,7 @@ static uint8_t kind_version(uint8_t kind)
     case JOB_OPTION_EXPIRY:
     case JOB_OPTION_MOVED_FROM:
     case JOB_OPTION_CALLED_AT: return COMMAND_VERSION_LEVEL_4;
+    case JOB_OPTION_HIDDEN: return OPTIONS_VERSION_RESULT;
     default: return COMMAND_VERSION;
     }
 }
@@ -159,7 +165,7 @@ const char *job_options_version_error(struct slice options, uint8_t version)
 
 const char *job_options_error(struct slice options)
 {
-    return job_options_version_error(options, UINT8_MAX);
+    return job_options_version_error(options, OPTIONS_VERSION_RESULT - 1);
 }
 
 uint8_t job_options_version(struct slice options)

@@ -31,6 +31,8 @@ void fsm_query(const struct fsm *fsm, struct slice query, const struct fsm_visib
                              "with the monitor or inspect permission on all queues");
         return;
     }
+    struct narrowed_visibility narrowed;
+    visible = visibility_for(visible, &command, &narrowed);
     size_t begin = result->size;
     switch (command.type) {
 #define X(type, number, name, body, ...) \

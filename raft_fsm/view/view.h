@@ -2,8 +2,8 @@
  *
  * Each line of QUERY_TABLE has a function view_NAME(), which takes the query's body and appends
  * exactly one result. A view that lists rows from several queues must omit the rows that the client
- * may not see. visibility_restrict() has already handled all other visibility checks. Owner thread
- * only. */
+ * may not see. The functions that write a job hide the contents that the client may not read.
+ * visibility_restrict() has already handled all other visibility checks. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_VIEW_H
 #define KTH_RAFT_FSM_VIEW_VIEW_H
 
@@ -52,19 +52,22 @@ void view_queue_facts_put(const struct fsm *fsm, uint32_t slot, struct buffer *o
 
 /* Writes the result body of QUERY_BATCH for the batch at @slot. The callback job has only the
  * options of command @version. */
-void view_batch_put(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out);
+void view_batch_put(const struct fsm *fsm, uint32_t slot, uint8_t version,
+                    const struct fsm_visibility *visible, struct buffer *out);
 
 /* Appends a copy of the job template @job with only the options of command @version. With
  * @is_short, also omits the args. */
-void view_template_put(struct slice job, uint8_t version, bool is_short, struct buffer *out);
+void view_template_put(struct slice job, uint8_t version, bool is_short,
+                       const struct fsm_visibility *visible, struct buffer *out);
 
 /* Writes one row of a job listing, which is a u32 size followed by the job's record without args.
  * The record includes only the options of command @version. */
-void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out);
+void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version,
+                      const struct fsm_visibility *visible, struct buffer *out);
 
 /* Like view_job_row_put(), but includes @args, a prefix of the job's args, and omits the result. */
 void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args, uint8_t version,
-                        struct buffer *out);
+                        const struct fsm_visibility *visible, struct buffer *out);
 
 #define X(type, number, name, body, ...)                                                          \
     void view_##name(const struct fsm *fsm, const __typeof__(((struct command *)0)->body) *query, \

@@ -36,38 +36,40 @@ static void put_row(const struct batch *batch, struct slice job, struct buffer *
 /* Writes the batch's row for a client of command @version. With @is_short, omits the callback
  * job's args. */
 static void put_row_for(const struct batch *batch, uint8_t version, bool is_short,
-                        struct buffer *out)
+                        const struct fsm_visibility *visible, struct buffer *out)
 {
     struct buffer job;
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
-    if (batch_job(batch).size > 0) view_template_put(batch_job(batch), version, is_short, &job);
+    if (batch_job(batch).size > 0) {
+        view_template_put(batch_job(batch), version, is_short, visible, &job);
+    }
     if (job.failed) out->failed = true;
     put_row(batch, buffer_slice(&job), out);
     buffer_release(&job);
 }
 
-void view_batch_put(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out)
+void view_batch_put(const struct fsm *fsm, uint32_t slot, uint8_t version,
+                    const struct fsm_visibility *visible, struct buffer *out)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
     struct slice job = batch_job(batch);
-    if (job.size == 0 || command_jobs_version(job) <= version) {
+    if (job.size == 0 || (visible == NULL && command_jobs_version(job) <= version)) {
         put_row(batch, job, out);
     } else {
-        put_row_for(batch, version, false, out);
+        put_row_for(batch, version, false, visible, out);
     }
 }
 
 void view_batch(const struct fsm *fsm, const struct query_batch *query,
                 const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible; /* visibility_restrict() has already replaced the id of a hidden batch. */
     uint32_t slot = batch_table_find(&fsm->batches, &query->id);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_BATCH, KTH_ERR_NOT_FOUND, "no batch has that id");
         return;
     }
     size_t begin = result_begin(out, QUERY_BATCH);
-    view_batch_put(fsm, slot, query->version, out);
+    view_batch_put(fsm, slot, query->version, visible, out);
     result_end(out, begin);
 }
 
@@ -123,7 +125,7 @@ void view_batches(const struct fsm *fsm, const struct query_page *query,
             hidden++;
             continue;
         }
-        put_row_for(batch, query->version, true, out);
+        put_row_for(batch, query->version, true, visible, out);
         count++;
     }
     buffer_put_slice16(out, slice_of(cursor, cursor_size));

@@ -44,7 +44,7 @@ static bool put(struct before_page *page, uint64_t place, uint32_t slot)
         !visibility_has_queue(page->visible, fsm, job_at(&fsm->jobs, slot)->queue)) {
         return true;
     }
-    view_job_row_put(fsm, slot, page->query->version, page->out);
+    view_job_row_put(fsm, slot, page->query->version, page->visible, page->out);
     page->rows++;
     page->given++;
     return true;
@@ -131,14 +131,15 @@ static uint32_t batch_before(const struct fsm *fsm, const struct kth_id *id)
 }
 
 /* Returns true if the client may see the record of @batch, which includes its description and its
- * callback job's args. Permission to see the queried job is not enough. That job may be a rerun or
+ * callback job. Permission to see the queried job is not enough. That job may be a rerun or
  * may have been moved, so its queue can differ from the callback job's original queue. */
 static bool may_see_batch(const struct fsm *fsm, const struct fsm_visibility *visible,
                           uint32_t batch)
 {
     struct slice queue;
-    return visible == NULL || (fsm_batch_queue(fsm, &batch_at(&fsm->batches, batch)->id, &queue) &&
-                               visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM));
+    return visible == NULL ||
+           (fsm_batch_queue(fsm, &batch_at(&fsm->batches, batch)->id, &queue) &&
+            visible->sees(visible, queue, VERBS_SHOWING_JOBS | COMMAND_VERB_CLAIM));
 }
 
 static bool read_cursor(struct before_page *page)
@@ -186,7 +187,7 @@ void view_before(const struct fsm *fsm, const struct batch_members *query,
     buffer_put_u8(out, kind);
     size_t gone_at = out->size;
     buffer_put_u64(out, 0);
-    if (kind == BEFORE_BATCH) view_batch_put(fsm, batch, query->version, out);
+    if (kind == BEFORE_BATCH) view_batch_put(fsm, batch, query->version, visible, out);
     page.begin = out->size;
     buffer_put_u16(out, 0);
     uint64_t gone =

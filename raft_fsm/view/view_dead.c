@@ -24,7 +24,7 @@ void view_dead(const struct fsm *fsm, const struct query_dead *query,
     while (rows < query->limit && out->size - count_at <= PAGE_BYTES) {
         uint32_t slot = dead_scan_next(&scan);
         if (slot == SLOT_NONE) break;
-        view_job_row_put(fsm, slot, query->version, out);
+        view_job_row_put(fsm, slot, query->version, visible, out);
         dead_scan_advance(&scan, slot);
         rows++;
     }

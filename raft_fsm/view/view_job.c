@@ -7,6 +7,7 @@
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 static struct kth_bytes bytes_of(struct slice slice)
 {
@@ -82,10 +83,15 @@ void view_job_fill_options(const struct fsm *fsm, uint32_t slot, uint8_t version
     buffer_release(&options);
 }
 
-static void put_row(struct kth_job *view, struct slice args, struct buffer *out)
+static void hide_unless_readable(struct kth_job *view, const struct fsm_visibility *visible,
+                                 uint8_t memory[KTH_OPTIONS_MAX])
 {
-    view->args = bytes_of(args);
-    view->args_raw = 0;
+    const struct slice queue = slice_of(view->queue.data, view->queue.size);
+    if (!visibility_has_contents(visible, queue)) job_hide(view, memory);
+}
+
+static void put_row(const struct kth_job *view, struct buffer *out)
+{
     size_t size = kth_job_encoded_size(view);
     buffer_put_u32(out, (uint32_t)size);
     uint8_t *at = buffer_grow(out, size);
@@ -95,18 +101,20 @@ static void put_row(struct kth_job *view, struct slice args, struct buffer *out)
     }
 }
 
-void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version, struct buffer *out)
+void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version,
+                      const struct fsm_visibility *visible, struct buffer *out)
 {
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
     view_job_fill_options(fsm, slot, version, options, &view);
-    put_row(&view, slice_of(NULL, 0), out);
+    hide_unless_readable(&view, visible, options);
+    put_row(&view, out);
 }
 
 /* Omits the result, because users browse many jobs at once and fetch results individually. */
 void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args, uint8_t version,
-                        struct buffer *out)
+                        const struct fsm_visibility *visible, struct buffer *out)
 {
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
@@ -115,15 +123,9 @@ void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args,
     view_job_fill_options(fsm, slot, version > COMMAND_VERSION ? version : COMMAND_VERSION_TRACED,
                           options, &view);
     view.result = (struct kth_bytes){.data = NULL};
-    put_row(&view, args, out);
-}
-
-/* Returns true if the client may see the args and options, because it may inspect or claim from the
- * job's queue. A client that may only enqueue can still wait for the job and read its result. */
-static bool sees_inputs(const struct kth_job *view, const struct fsm_visibility *visible)
-{
-    struct slice queue = slice_of(view->queue.data, view->queue.size);
-    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM);
+    view.args = bytes_of(args);
+    hide_unless_readable(&view, visible, options);
+    put_row(&view, out);
 }
 
 static void put_result(uint16_t type, const struct kth_job *view, struct buffer *out)
@@ -138,14 +140,14 @@ static void put_result(uint16_t type, const struct kth_job *view, struct buffer 
     result_end(out, begin);
 }
 
-/* Only a client that may inspect the job's queue learns which workers ran the job. */
+/* Only a client that may inspect or operate the job's queue learns which workers ran the job. */
 static void put_with_workers(uint16_t type, const struct job *job, const struct kth_job *view,
                              const struct fsm_visibility *visible, struct buffer *out)
 {
     const struct slice queue = slice_of(view->queue.data, view->queue.size);
     struct buffer workers;
     buffer_init(&workers, KTH_ERRORS_MAX * (2 + ERROR_WORKER_BYTES_MAX));
-    if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
+    if (visible == NULL || visible->sees(visible, queue, VERBS_SHOWING_JOBS)) {
         job_errors_put_workers(job, &workers);
     }
     if (workers.failed) out->failed = true;
@@ -167,9 +169,14 @@ void view_job_as(uint16_t type, const struct fsm *fsm, const struct query_job *q
     uint8_t options[KTH_OPTIONS_MAX];
     view_job_fill(fsm, slot, &view);
     view_job_fill_options(fsm, slot, query->version, options, &view);
-    if (sees_inputs(&view, visible)) {
+    const struct slice queue = slice_of(view.queue.data, view.queue.size);
+    if (visibility_has_contents(visible, queue)) {
         view_job_fill_args(fsm, slot, &view);
-    } else {
+    } else if (visible->sees(visible, queue, COMMAND_VERB_OPERATE)) {
+        const struct kth_bytes result = view.result;
+        job_hide(&view, options);
+        if (visible->sees(visible, queue, COMMAND_VERB_ENQUEUE)) view.result = result;
+    } else { /* A client that may only enqueue can wait for the job and read its result. */
         view.options = (struct kth_bytes){.data = NULL};
     }
     if (query->version >= QUERY_VERSION_WORKERS) {
@@ -188,7 +195,6 @@ void view_job(const struct fsm *fsm, const struct query_job *query,
 void view_job_row(const struct fsm *fsm, const struct query_job_row *query,
                   const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible;
     uint32_t slot = job_table_find(&fsm->jobs, &query->id);
     if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) {
         result_encode_status(out, QUERY_JOB_ROW, KTH_ERR_NOT_FOUND, "no job has that id");
@@ -199,6 +205,7 @@ void view_job_row(const struct fsm *fsm, const struct query_job_row *query,
     view_job_fill(fsm, slot, &view);
     view_job_fill_options(fsm, slot, COMMAND_VERSION_LEVEL_4, options, &view);
     view.result = (struct kth_bytes){.data = NULL};
+    hide_unless_readable(&view, visible, options);
     put_result(QUERY_JOB_ROW, &view, out);
 }
 

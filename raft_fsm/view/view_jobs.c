@@ -1,6 +1,7 @@
 /* view_jobs.c - Lists and searches the jobs of one queue and state, and the members of a batch. */
 #include "raft_fsm/view/member_scan.h"
 #include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
 
 /* A page ends once it reaches this many bytes, but always has at least one row. */
 #define PAGE_BYTES (4u * 1024 * 1024)
@@ -10,7 +11,7 @@ _Static_assert(PAGE_BYTES + KTH_RESULT_MAX + KTH_ERRORS_MAX * (KTH_REASON_MAX + 
                "a full page plus the largest possible row must fit in one result");
 
 static void put_page(const struct fsm *fsm, uint16_t type, const struct query_search *query,
-                     struct buffer *out)
+                     const struct fsm_visibility *visible, struct buffer *out)
 {
     struct job_scan scan;
     uint32_t rows = 0;
@@ -23,7 +24,7 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE && !scan.full;) {
-        view_job_row_put(fsm, slot, query->version, out);
+        view_job_row_put(fsm, slot, query->version, visible, out);
         job_scan_advance(&scan);
         rows++;
         scan.full = rows == query->limit || out->size - count_at > PAGE_BYTES;
@@ -33,11 +34,9 @@ static void put_page(const struct fsm *fsm, uint16_t type, const struct query_se
     result_end(out, begin);
 }
 
-/* All rows belong to the requested queue, so they need no visibility check. */
 void view_jobs(const struct fsm *fsm, const struct query_jobs *query,
                const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible;
     const struct query_search search = {
         .limit = query->limit,
         .state = query->state,
@@ -47,20 +46,18 @@ void view_jobs(const struct fsm *fsm, const struct query_jobs *query,
         .tag = query->tag,
         .version = query->version,
     };
-    put_page(fsm, QUERY_JOBS, &search, out);
+    put_page(fsm, QUERY_JOBS, &search, visible, out);
 }
 
 void view_search(const struct fsm *fsm, const struct query_search *query,
                  const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible;
-    put_page(fsm, QUERY_SEARCH, query, out);
+    put_page(fsm, QUERY_SEARCH, query, visible, out);
 }
 
 void view_find(const struct fsm *fsm, const struct query_find *query,
                const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible;
     struct job_scan scan;
     struct query_search search = query->search;
     uint32_t found = 0;
@@ -71,14 +68,14 @@ void view_find(const struct fsm *fsm, const struct query_find *query,
         job_scan_reject(QUERY_FIND, status, out);
         return;
     }
-    scan.shows_args = search.limit > 0;
+    scan.shows_args = search.limit > 0 && visibility_has_contents(visible, search.queue);
     size_t begin = result_begin(out, QUERY_FIND);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE && !scan.full; found++) {
         if (search.limit > 0) {
             struct slice args = job_scan_args(&scan, KTH_FIND_ARGS_MAX);
-            view_job_found_put(fsm, slot, args, search.version, out);
+            view_job_found_put(fsm, slot, args, search.version, visible, out);
         }
         job_scan_advance(&scan);
         scan.full = found + 1 == search.limit || out->size - count_at > PAGE_BYTES;
@@ -112,7 +109,7 @@ void view_members(const struct fsm *fsm, const struct batch_members *query,
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = member_scan_next(&scan)) != SLOT_NONE && !scan.jobs.full;) {
-        view_job_row_put(fsm, slot, query->version, out);
+        view_job_row_put(fsm, slot, query->version, visible, out);
         job_scan_advance(&scan.jobs);
         rows++;
         scan.jobs.full = rows == query->limit || out->size - count_at > PAGE_BYTES;

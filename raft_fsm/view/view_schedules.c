@@ -27,7 +27,8 @@ static void put_row(const struct schedule *schedule, struct slice job, struct bu
     schedule_row_encode(out, &row);
 }
 
-void view_template_put(struct slice job, uint8_t version, bool is_short, struct buffer *out)
+void view_template_put(struct slice job, uint8_t version, bool is_short,
+                       const struct fsm_visibility *visible, struct buffer *out)
 {
     struct job_spec spec;
     uint8_t options[KTH_OPTIONS_MAX];
@@ -37,15 +38,24 @@ void view_template_put(struct slice job, uint8_t version, bool is_short, struct 
         spec.args = slice_of(NULL, 0);
         spec.args_raw = 0;
     }
-    schedule_job_encode(out, &spec);
+    if (visibility_has_contents(visible, spec.queue)) {
+        schedule_job_encode(out, &spec);
+    } else {
+        job_template_put_hidden(out, &spec);
+    }
 }
 
 /* Writes a row for a client of command @version. With @is_short, omits the job's args. */
 static void put_row_for(const struct schedule *schedule, uint8_t version, bool is_short,
-                        struct buffer *scratch, struct buffer *out)
+                        const struct fsm_visibility *visible, struct buffer *scratch,
+                        struct buffer *out)
 {
+    /* Permission to inspect a schedule shows its job, whichever queue the job is for. */
+    bool inspects =
+        visible == NULL || visible->sees(visible, schedule_name(schedule), COMMAND_VERB_INSPECT);
     buffer_clear(scratch);
-    view_template_put(schedule_job(schedule), version, is_short, scratch);
+    view_template_put(schedule_job(schedule), version, is_short, inspects ? NULL : visible,
+                      scratch);
     if (scratch->failed) out->failed = true;
     put_row(schedule, buffer_slice(scratch), out);
 }
@@ -72,7 +82,7 @@ void view_schedules(const struct fsm *fsm, const struct query_page *query,
         const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
         slot = name_order_next(names, &place);
         if (!visibility_has_schedule(visible, schedule_name(schedule))) continue;
-        put_row_for(schedule, query->version, true, &scratch, out);
+        put_row_for(schedule, query->version, true, visible, &scratch, out);
         last = schedule_name(schedule);
         count++;
     }
@@ -85,7 +95,6 @@ void view_schedules(const struct fsm *fsm, const struct query_page *query,
 void view_schedule(const struct fsm *fsm, const struct command_schedule_name *query,
                    const struct fsm_visibility *visible, struct buffer *out)
 {
-    (void)visible;
     uint32_t slot = schedule_table_find(&fsm->schedules, query->name);
     if (slot == SLOT_NONE) {
         result_encode_status(out, QUERY_SCHEDULE, KTH_ERR_NOT_FOUND, "no schedule has that name");
@@ -95,11 +104,9 @@ void view_schedule(const struct fsm *fsm, const struct command_schedule_name *qu
     buffer_init(&scratch, KTH_COMMAND_BYTES_MAX);
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     size_t begin = result_begin(out, QUERY_SCHEDULE);
-    if (query->is_whole) {
-        put_row(schedule, schedule_job(schedule), out);
-    } else {
-        put_row_for(schedule, COMMAND_VERSION, false, &scratch, out);
-    }
+    uint8_t version =
+        query->is_whole ? command_jobs_version(schedule_job(schedule)) : COMMAND_VERSION;
+    put_row_for(schedule, version, false, visible, &scratch, out);
     result_end(out, begin);
     buffer_release(&scratch);
 }

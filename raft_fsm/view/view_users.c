@@ -66,14 +66,14 @@ bool fsm_user_has_token(const struct fsm *fsm, struct slice name, uint32_t token
 
 /* --- QUERY_USERS --- */
 
-/* Writes @row without the verb `monitor`, and without the permissions that have no other verb. */
-static void put_older_row(struct user_row row, struct buffer *out)
+/* Writes @row without the verbs that @version lacks, and without permissions that become empty. */
+static void put_older_row(struct user_row row, uint8_t version, struct buffer *out)
 {
     struct user_right right;
     struct buffer rights;
     buffer_init(&rights, KTH_RESULT_BYTES_MAX);
     while (user_right_next(&row.rights, &right)) {
-        right.verbs &= (uint8_t)~COMMAND_VERB_MONITOR;
+        right.verbs &= (uint8_t)~user_verbs_after(version);
         if (right.verbs == 0) {
             row.right_count--;
         } else {
@@ -107,8 +107,8 @@ static void put_user(const struct fsm *fsm, struct slice name, uint8_t version, 
         };
     }
     fsm_step(fsm, 1);
-    if (version == COMMAND_VERSION && user_rights_have_monitor(row.rights)) {
-        put_older_row(row, out);
+    if (version < user_rights_version(row.rights)) {
+        put_older_row(row, version, out);
     } else {
         user_row_encode(out, &row);
     }

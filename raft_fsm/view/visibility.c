@@ -65,6 +65,30 @@ bool fsm_schedule_queue(const struct fsm *fsm, struct slice name, struct slice *
     return true;
 }
 
+/* --- Contents --- */
+
+static bool sees_without_operate(const struct fsm_visibility *visible, struct slice name,
+                                 uint8_t verbs)
+{
+    const struct narrowed_visibility *narrowed = (const void *)visible;
+    return narrowed->whole->sees(narrowed->whole, name, verbs & (uint8_t)~COMMAND_VERB_OPERATE);
+}
+
+const struct fsm_visibility *visibility_for(const struct fsm_visibility *visible,
+                                            const struct command *query,
+                                            struct narrowed_visibility *memory)
+{
+    if (visible == NULL || (command_verbs(query) & COMMAND_VERB_OPERATE) != 0) return visible;
+    *memory = (struct narrowed_visibility){.base = *visible, .whole = visible};
+    memory->base.sees = sees_without_operate;
+    return &memory->base;
+}
+
+bool visibility_has_contents(const struct fsm_visibility *visible, struct slice queue)
+{
+    return visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT_OR_CLAIM);
+}
+
 /* --- The object of a query --- */
 
 struct restriction {
@@ -109,7 +133,7 @@ bool visibility_restrict(const struct fsm_visibility *visible, const struct fsm 
                          struct command *query)
 {
     if (visible == NULL) return true;
-    struct restriction by = {visible, fsm, (uint8_t)command_info(query->type)->verb};
+    struct restriction by = {visible, fsm, command_verbs(query)};
     switch (query->type) {
 #define X(type, number, name, body, since, kind, verb, object, field) \
     case type: return RESTRICT_##object(body, field);
@@ -126,17 +150,17 @@ bool visibility_finds_queue(const struct fsm_visibility *visible, const struct f
 {
     const struct queue_table *queues = &fsm->queues;
     if (!queue_table_has(queues, slot) && !queue_table_has_expired(queues, slot)) return false;
-    return visible->sees(visible, queue_name(queues, slot), COMMAND_VERB_INSPECT);
+    return visible->sees(visible, queue_name(queues, slot), VERBS_SHOWING_JOBS);
 }
 
 bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice name)
 {
-    return visible == NULL || visible->sees(visible, name, COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, name, VERBS_SHOWING_JOBS);
 }
 
 /* A batch with no callback job and no owner is not tied to any queue. Listings therefore show it
  * only to clients with permission on all queues. */
 bool visibility_has_batch(const struct fsm_visibility *visible, const struct batch *batch)
 {
-    return visible == NULL || visible->sees(visible, queue_of(batch), COMMAND_VERB_INSPECT);
+    return visible == NULL || visible->sees(visible, queue_of(batch), VERBS_SHOWING_JOBS);
 }

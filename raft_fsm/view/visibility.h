@@ -7,10 +7,25 @@
 #ifndef KTH_RAFT_FSM_VIEW_VISIBILITY_H
 #define KTH_RAFT_FSM_VIEW_VISIBILITY_H
 
-#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/state/state.h"
 
 #define VISIBILITY_ROWS_MAX 20000u
+
+/* A client's visibility without its `operate` permissions. */
+struct narrowed_visibility {
+    struct fsm_visibility base;
+    const struct fsm_visibility *whole;
+};
+
+/* Returns the visibility with which the view of @query runs. It includes the `operate` permission
+ * only if that permission allows @query. The result may point to @memory. */
+const struct fsm_visibility *visibility_for(const struct fsm_visibility *visible,
+                                            const struct command *query,
+                                            struct narrowed_visibility *memory);
+
+/* Returns true if the client may read the contents of the jobs in @queue. */
+bool visibility_has_contents(const struct fsm_visibility *visible, struct slice queue);
 
 /* Replaces a hidden job, queue, schedule or batch in @query with an id or name that cannot exist.
  * Returns false if @query requests cluster-wide totals and the client may not see all queues. */

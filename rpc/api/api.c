@@ -160,7 +160,7 @@ static void on_end(struct exchange *exchange)
     }
 }
 
-/* Reads the common query parameters and checks for unknown ones. Returns true if the request was
+/* Reads the common options and checks for unknown query parameters. Returns true if the request was
  * rejected. */
 static bool reject_bad_params(struct api_request *request)
 {
@@ -180,6 +180,8 @@ static bool reject_bad_params(struct api_request *request)
     request->deadline_ms = os_now_ms() + timeout_ms;
     request->sequence.timeout_ms = (uint32_t)timeout_ms;
     request->stale = api_flag(request, "stale", &fault);
+    const char *hidden = exchange_header(request->exchange, "Kathikon-Accept-Hidden");
+    request->upstream.call.accepts_hidden = hidden != NULL && strcmp(hidden, "true") == 0;
     return api_reject_if_invalid(request, &fault);
 }
 

@@ -2991,6 +2991,11 @@ components:
           maxItems: 1000
           items: {$ref: '#/components/schemas/Problem'}
 
+    ContentsHidden:
+      description: |
+        Present if the `operate` permission hides the job's arguments, metadata, result and progress note. Only a request with the
+        header `Kathikon-Accept-Hidden: true` gets such jobs
+      type: boolean
     JobFacts:
       allOf: [{$ref: '#/components/schemas/Options'}]
       required: [id, state, queue, worker, priority, attempts, max_attempts, lease_ms, seq, cancel_requested, inserted_at_ms, tags,
@@ -3006,6 +3011,7 @@ components:
         lease_ms: {type: integer, format: int64}
         seq: {type: integer, format: int64, description: 'The job''s position in the cluster-wide enqueue order, starting at 1'}
         cancel_requested: {type: boolean}
+        contents_hidden: {$ref: '#/components/schemas/ContentsHidden'}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
         scheduled_at_ms: {$ref: '#/components/schemas/Time'}
         available_at_ms: {$ref: '#/components/schemas/Time'}
@@ -3058,8 +3064,8 @@ components:
     Job:
       allOf: [{$ref: '#/components/schemas/JobFacts'}]
       required: [history, history_dropped]
-      description: Has exactly one of `args`, `args_text` and `args_base64`
-      not: {not: {oneOf: [{required: [args]}, {required: [args_text]}, {required: [args_base64]}]}}
+      description: Has exactly one of `args`, `args_text`, `args_base64` and `contents_hidden`
+      not: {not: {oneOf: [{required: [args]}, {required: [args_text]}, {required: [args_base64]}, {required: [contents_hidden]}]}}
       properties:
         args: {description: 'The arguments as they were sent, byte for byte'}
         args_text: {type: string}
@@ -3383,6 +3389,7 @@ components:
         max_attempts: {type: integer, minimum: 1, maximum: 65535}
         lease_ms: {type: integer, minimum: 1000, maximum: 86400000}
         unique_replace: {type: boolean}
+        contents_hidden: {$ref: '#/components/schemas/ContentsHidden', readOnly: true}
       unevaluatedProperties: false
     Schedule:
       type: object
@@ -3720,9 +3727,9 @@ components:
 
     Rights:
       description: |
-        A permission consists of one or more actions (`monitor`, `inspect`, `enqueue`, `claim`, `manage`), a colon, and a queue name. A
-        trailing `*` matches all queues with that prefix. The `cluster` permission allows everything. A user without any permissions
-        cannot authenticate.
+        A permission consists of one or more actions (`monitor`, `operate`, `inspect`, `enqueue`, `claim`, `manage`), a colon, and a
+        queue name. A trailing `*` matches all queues with that prefix. The `cluster` permission allows everything. A user without any
+        permissions cannot authenticate.
       type: array
       maxItems: 32
       items: {type: string}

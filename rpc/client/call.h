@@ -49,6 +49,9 @@ struct call {
      * details such as the stored ids of an enqueue or the group of a job. For an older cluster, the
      * engine lowers the version as far as command_lower_version() allows, which may drop traces. */
     bool wants_details;
+    /* The caller recognizes jobs whose contents are hidden; see command/queries/operate.h. The engine
+     * clears this field if the cluster is too old to hide any. */
+    bool accepts_hidden;
     /* Send only to nodes of this cluster. If 0, the engine's pinned_id applies. */
     uint64_t cluster_id;
     /* Address of the client on whose behalf the call is made, for the node's log. NULL: none. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "rpc/client/call_events.h"
 #include "rpc/client/os.h"
 
@@ -99,6 +100,7 @@ static uint32_t reply_ms_of(const struct call *call, uint64_t now_ms)
 static bool encode_again(const struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
     if (call->prepare != NULL && !call->prepare(call, now_ms)) return false;
+    if (call->accepts_hidden) (void)query_accept_hidden(&call->command, true);
     if (!call->wants_details) return true;
     bool is_older = now_ms < calls->version_until_ms;
     command_raise_version(&call->command, is_older ? calls->version_max : COMMAND_VERSION_LEVEL_4);

@@ -8,6 +8,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
@@ -24,8 +25,13 @@
 
 /* Gives @call the version below the one that the cluster rejected, and remembers that
  * version for later calls. Returns false if the call has no older form. */
-static bool fall_back(struct call_engine *calls, struct call *call)
+static bool fall_back(struct call_engine *calls, struct call *call, enum kth_status status)
 {
+    if (status == KTH_ERR_FORMAT) {
+        if (!call->accepts_hidden || !query_accept_hidden(&call->command, false)) return false;
+        call->accepts_hidden = false;
+        return true;
+    }
     if (command_lower_to_level_4(&call->command)) {
         call->type = command_type_peek(buffer_slice(&call->command));
         return true;
@@ -48,7 +54,8 @@ void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_s
         call_sequence_end_list(&calls->open, call, status, &calls->over);
         return;
     }
-    if (status == KTH_ERR_VERSION && call->state == CALL_SENT && fall_back(calls, call)) {
+    if (status_is_unsupported(status) && call->state == CALL_SENT &&
+        fall_back(calls, call, status)) {
         call->message[0] = '\0';
         open_calls_return(&calls->open, call, 0);
         return;

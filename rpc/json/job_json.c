@@ -1,6 +1,7 @@
 #include "rpc/json/job_json.h"
 
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/command/types/schedule_commands.h"
 #include "rpc/client/values/job_match.h"
 #include "rpc/client/values/payload.h"
@@ -154,11 +155,13 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
         json_add_id(out, "rerun_of", &rerun_of);
     }
     put_errors(out, job, form.row, form.workers);
-    if (!form.row) {
+    if (job_is_hidden(job)) {
+        json_add_bool(out, "contents_hidden", true);
+    } else if (!form.row) {
         good = put_args(out, &fields.spec, form.text_only, unpacked);
         if (good) args = job->args_raw > 0 ? buffer_slice(unpacked) : slice_from(job->args);
-        put_history(out, job);
     }
+    if (!form.row) put_history(out, job);
     if (form.export == NULL) envelope_json(out, slice_from(job->options), args);
     if (form.found) put_found(out, job);
     if ((!form.row || form.result) && job->result.size > 0) {
@@ -203,7 +206,9 @@ bool later_job_json(struct json_out *out, struct slice job, struct job_json_form
     job_fields_decode(&spec, &fields);
     json_open_object(out);
     job_write(out, &fields, format_for(form.text_only));
-    bool good = form.row || put_args(out, &spec, form.text_only, unpacked);
+    bool is_hidden = job_template_is_hidden(job);
+    if (is_hidden) json_add_bool(out, "contents_hidden", true);
+    bool good = form.row || is_hidden || put_args(out, &spec, form.text_only, unpacked);
     json_close_object(out);
     return good;
 }

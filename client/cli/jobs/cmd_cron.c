@@ -42,7 +42,11 @@ static void schedule_put(const struct kth_schedule *schedule)
     output_number("jobs", schedule->jobs);
     output_text("queue", schedule->queue);
     output_text("worker", schedule->worker);
-    output_bytes("args", &schedule->args);
+    if (schedule->args.data == NULL) {
+        output_bool("contents_hidden", true);
+    } else {
+        output_bytes("args", &schedule->args);
+    }
     output_number("priority", schedule->priority);
     output_number("max_attempts", schedule->max_attempts);
     output_number("lease_ms", schedule->lease_ms);
@@ -82,7 +86,8 @@ static void schedule_print(const struct kth_schedule *schedule)
     print_field("next", due_text(schedule, due));
     print_field("queue", schedule->queue);
     print_field("worker", schedule->worker);
-    print_field("args", sanitize_text(&schedule->args, 80, args));
+    print_field("args",
+                schedule->args.data == NULL ? "Hidden" : sanitize_text(&schedule->args, 80, args));
     print_field("missed", missed_names[schedule->missed % 3]);
     (void)printf("%-14s%s\n%-14s%" PRIu64 "\n", "overlap",
                  schedule->skip_overlap ? "skip" : "allow", "jobs made", schedule->jobs);

@@ -10,6 +10,7 @@
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "rpc/json/frameworks/envelope.h"
 #include "rpc/json/job_json.h"
 
@@ -56,7 +57,7 @@ static void options_put(const struct kth_job *job)
     if (job->percent > 0 || job->note.size > 0) {
         output_object("progress");
         output_number("percent", job->percent);
-        output_bytes("note", &job->note);
+        if (!job_is_hidden(job)) output_bytes("note", &job->note);
         output_object_end();
     }
     if (!kth_job_unique(job, &unique)) return;
@@ -160,8 +161,8 @@ void job_output(const struct kth_job *job)
 static void details_put(struct kth_client *client, const struct kth_job *job)
 {
     relations_put(job);
-    output_bytes("args", &job->args);
-    output_bytes("result", &job->result);
+    if (!job_is_hidden(job)) output_bytes("args", &job->args);
+    if (!job_is_hidden(job) || job->result.size > 0) output_bytes("result", &job->result);
     errors_show(client, job, errors_put);
     history_put(job);
 }
@@ -244,6 +245,15 @@ static void envelope_print(const struct kth_job *job)
     envelope_release(&envelope);
 }
 
+static void hidden_print(const struct kth_job *job)
+{
+    uint8_t memory[KTH_WORKER_NAME_MAX];
+    const struct slice options = slice_of(job->options.data, job->options.size);
+    const struct kth_bytes label = bytes_of(job_label(options, slice_of(NULL, 0), memory));
+    line_bytes("task", &label);
+    (void)printf("%-14sHidden (reading them requires the inspect permission)\n", "contents");
+}
+
 static void errors_print(const struct kth_job *job, const struct error_worker *workers)
 {
     char text[TEXT_WIDTH + 4];
@@ -279,6 +289,7 @@ static void job_print(struct kth_client *client, const struct kth_job *job,
     line_bytes("queue", &job->queue);
     line_bytes("moved from", &moved_from);
     line_bytes("worker", &job->worker);
+    if (job_is_hidden(job)) hidden_print(job);
     envelope_print(job);
     line_bytes("args", &job->args);
     line_bytes("result", &result);
@@ -306,7 +317,7 @@ static void job_print(struct kth_client *client, const struct kth_job *job,
 static struct kth_bytes *checkpoint_fetch(struct kth_client *client, const struct kth_job *job)
 {
     struct kth_bytes *checkpoint = NULL;
-    if (job->state == KTH_JOB_COMPLETED || job->token == 0) return NULL;
+    if (job->state == KTH_JOB_COMPLETED || job->token == 0 || job_is_hidden(job)) return NULL;
     if (kth_checkpoint_load(client, &job->id, &checkpoint) == KTH_OK && checkpoint->size > 0) {
         return checkpoint;
     }

@@ -6,6 +6,7 @@
 
 #include "client/cli/output.h"
 #include "client/lib/calls/job_details.h"
+#include "raft_fsm/command/queries/operate.h"
 
 #define PAGE_JOBS 20000u /* The most jobs that a page scans. See kth_find(). */
 
@@ -79,7 +80,7 @@ struct job_rows {
 };
 
 /* Appends the rows up to that of @full, or all remaining rows if @full is NULL. The arguments of
- * the other jobs could not be fetched. */
+ * the other jobs are hidden or could not be fetched. */
 static void rows_add(struct job_rows *rows, const struct kth_job *full)
 {
     while (rows->count < rows->found->count) {
@@ -89,7 +90,7 @@ static void rows_add(struct job_rows *rows, const struct kth_job *full)
             table_args(&rows->table, full);
             return;
         }
-        table_cell(&rows->table, "?");
+        table_cell(&rows->table, "%s", job_is_hidden(job) ? "Hidden" : "?");
     }
 }
 
@@ -106,10 +107,11 @@ void job_pages_print(const struct cli *cli, const struct job_pages *found, const
     table_init(&rows.table, headings);
     if (output_columns() != 0 && found->count > 0) {
         struct kth_id *ids = output_check_alloc(calloc(found->count, sizeof(*ids)));
+        size_t count = 0;
         for (size_t i = 0; i < found->count; i++) {
-            ids[i] = found->jobs[i]->id;
+            if (!job_is_hidden(found->jobs[i])) ids[count++] = found->jobs[i]->id;
         }
-        if (job_details_get(cli->client, ids, found->count, on_details, &rows) != KTH_OK) {
+        if (job_details_get(cli->client, ids, count, on_details, &rows) != KTH_OK) {
             cli_message("warning: cannot show all arguments: %s", kth_client_error(cli->client));
         }
         free(ids);

@@ -86,7 +86,7 @@ static void retry_plan(struct cli *cli, int first, struct action_plan *plan)
         struct kth_job job;
         plan->jobs[i] = (struct planned_job){.wave = 0};
         if (!looks_up || !kth_id_parse(cli->argv[first + (int)i], &query.id)) continue;
-        call_init(&call, KTH_COMMAND_BYTES_MAX);
+        client_query(cli->client, &call);
         command_encode_query_job_row(&call.command, &query);
         client_run_all(cli->client, &call, 1, client_deadline_ms(cli->client, 0));
         looks_up =

@@ -8,6 +8,7 @@
 #include "client/cli/output.h"
 #include "client/cli/search/scan.h"
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/view/error_kind.h"
 #include "rpc/client/bulk/job_ranking.h"
 #include "rpc/client/values/job_match.h"
@@ -66,7 +67,7 @@ static void job_open(const struct kth_job *job)
     output_object(NULL);
     job_output(job);
     output_number("changed_at_ms", job_since_ms(job));
-    output_bytes("args_start", &job->args);
+    if (!job_is_hidden(job)) output_bytes("args_start", &job->args);
     if (job->error_count > 0) output_bytes("error", &job->errors[job->error_count - 1].reason);
 }
 

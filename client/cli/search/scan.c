@@ -103,6 +103,7 @@ static enum kth_status scan_queues(struct scan *scan, uint8_t state, struct posi
     struct reader page;
     struct queue_row row;
     client_query(scan->client, &call);
+    if (filter_text(&scan->filter).size > 0) call.accepts_hidden = false;
     command_encode_inspectable_queues(&call.command, &query);
     enum kth_status status = client_request(scan->client, &call);
     reader_init(&page, call.body);

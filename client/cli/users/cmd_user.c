@@ -237,10 +237,10 @@ static int set_run(struct cli *cli)
 const struct cli_command command_user_set = {
     "user set", "NAME RIGHT...",
     "create a user or replace a user's permissions\n"
-    "Each RIGHT is a permission: one or more of monitor, inspect, enqueue, claim and manage,\n"
-    "followed by a queue, as in `enqueue,claim:mail`. `inspect:mail.*` covers all queues with\n"
-    "that prefix. `monitor:*` shows the statistics of all queues, but no jobs. `cluster` allows\n"
-    "everything, and `none` allows nothing.\n\n"
+    "Each RIGHT is a permission: one or more of monitor, operate, inspect, enqueue, claim and\n"
+    "manage, followed by a queue, as in `enqueue,claim:mail`. `inspect:mail.*` covers all queues\n"
+    "with that prefix. `monitor` shows statistics, but no jobs. `operate` can view, retry and\n"
+    "cancel jobs, but hides their contents. `cluster` allows everything, and `none` nothing.\n\n"
     "A new user's access token is printed once. Clients read it from KATHIKON_TOKEN, or from the\n"
     "file in KATHIKON_TOKEN_FILE.\n",
     set_flags, set_run};

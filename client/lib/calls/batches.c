@@ -290,6 +290,7 @@ static enum kth_status request_batch(struct kth_client *client, struct batch_wai
 {
     struct call call;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
+    call.accepts_hidden = client->accepts_hidden;
     call.prepare = prepare_wait;
     call.context = wait;
     (void)prepare_wait(&call, os_now_ms());

@@ -6,6 +6,7 @@
 #include "client/lib/core/lists.h"
 #include "client/lib/core/rules.h"
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "rpc/client/values/payload.h"
 
 _Static_assert(KTH_SCHEDULE_PAST == KTH_SCHEDULE_PAST_MAX,
@@ -179,7 +180,7 @@ static void fill(struct kth_schedule *schedule, const struct schedule_row *row, 
     schedule->zone = text_put(at, row->zone.size == 0 ? slice_text("UTC") : row->zone);
     schedule->queue = text_put(at, spec.queue);
     schedule->worker = text_put(at, spec.worker);
-    schedule->args.data = *at;
+    schedule->args.data = job_template_is_hidden(row->job) ? NULL : *at;
     if (payload_unpack(spec.args, spec.args_raw, *at)) {
         schedule->args.size = payload_size(spec.args, spec.args_raw);
     }

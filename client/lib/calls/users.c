@@ -89,7 +89,7 @@ enum kth_status kth_users(struct kth_client *client, uint32_t limit, const char 
         client, &(struct page_request){QUERY_USERS, limit, cursor}, list_out, &call);
     if (status != KTH_OK) return status;
     call.stale = false;
-    command_allow_monitor(&call.command);
+    command_allow_all_verbs(&call.command);
     return list_take(client, run(client, &call), &call, &users, list_out);
 }
 
@@ -166,7 +166,7 @@ enum kth_status kth_user_set(struct kth_client *client, const char *name,
     enum kth_status status = read_change(client, name, change, &rights, &set);
     if (status == KTH_OK) {
         command_encode_user_set(&call.command, &set);
-        if (change->rights != NULL) command_allow_monitor(&call.command);
+        if (change->rights != NULL) command_allow_all_verbs(&call.command);
         status = run(client, &call);
     }
     if (status == KTH_OK && user_set_result_decode(call.body, &outcome) != KTH_OK) {

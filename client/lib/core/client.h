@@ -83,6 +83,8 @@ struct kth_client {
     struct tls *tls; /* NULL: plain TCP. */
     struct credential credential;
     _Atomic bool stale;
+    /* See struct call. Only the CLI sets this. The args of a hidden schedule are then NULL. */
+    bool accepts_hidden;
     struct spool_fallback spool_fallback;
     /* If set, all bulk calls count as parts of one request. Only for a single-threaded program. */
     struct call_sequence *bulk_sequence;

@@ -4,6 +4,7 @@
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job.h"
 #include "raft_fsm/command/layout.h"
+#include "raft_fsm/command/queries/operate.h"
 
 _Static_assert(KTH_PAGE_MAX == 1000 && KTH_BATCH_NOTE_MAX == 255 && KTH_WAIT_MS_MAX == 600000,
                "texts");
@@ -186,7 +187,10 @@ bool batch_row_next(struct reader *from, struct batch_row *row_out)
     }
     row.note = read_slice16(from);
     row.job = read_slice32(from);
-    if (from->failed || batch_job_check(row.job, &row.outer, &why) != KTH_OK) return false;
+    if (from->failed) return false;
+    if (batch_job_check(row.job, &row.outer, &why) != KTH_OK && !job_template_is_hidden(row.job)) {
+        return false;
+    }
     *row_out = row;
     return true;
 }

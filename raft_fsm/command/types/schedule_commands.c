@@ -6,6 +6,7 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job_rules.h"
+#include "raft_fsm/command/queries/operate.h"
 
 _Static_assert(KTH_CRON_MAX == 256 && KTH_ZONE_MAX == 64, "texts");
 _Static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
@@ -200,7 +201,8 @@ bool schedule_row_next(struct reader *from, struct schedule_row *row_out)
         get_past(from, &row.past[i]);
     }
     const char *why = NULL;
-    if (from->failed || job_check(row.job, &why) != KTH_OK) return false;
+    if (from->failed) return false;
+    if (job_check(row.job, &why) != KTH_OK && !job_template_is_hidden(row.job)) return false;
     *row_out = row;
     return true;
 }

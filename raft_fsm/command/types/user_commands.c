@@ -33,13 +33,22 @@ void user_right_put(struct buffer *rights, const struct user_right *right)
     buffer_put(rights, right->pattern.data, right->pattern.size);
 }
 
-bool user_rights_have_monitor(struct slice rights)
+uint8_t user_verbs_after(uint8_t version)
+{
+    if (version < USER_VERSION_MONITOR) return COMMAND_VERB_MONITOR | COMMAND_VERB_OPERATE;
+    return version < USER_VERSION_OPERATE ? COMMAND_VERB_OPERATE : 0;
+}
+
+uint8_t user_rights_version(struct slice rights)
 {
     struct user_right right;
+    uint8_t version = COMMAND_VERSION;
     while (user_right_next(&rights, &right)) {
-        if ((right.verbs & COMMAND_VERB_MONITOR) != 0) return true;
+        while ((right.verbs & user_verbs_after(version)) != 0) {
+            version++;
+        }
     }
-    return false;
+    return version;
 }
 
 bool user_pattern_is_valid(struct slice pattern)
@@ -57,8 +66,9 @@ const char *user_rights_error(struct slice rights, uint8_t count)
         if (!user_right_next(&rights, &right)) return WHY_CUT;
         if (right.verbs == COMMAND_VERB_CLUSTER && right.pattern.size == 0) continue;
         if (right.verbs == 0 || (right.verbs & ~COMMAND_VERB_SOME_OR_MONITOR) != 0) {
-            return "verbs must be a combination of 1 (inspect), 2 (enqueue), 4 (claim), 8 (manage) "
-                   "and 32 (monitor), or 16 (cluster) alone and without a pattern";
+            return "verbs must be a combination of 1 (inspect), 2 (enqueue), 4 (claim), 8 "
+                   "(manage), 32 (monitor) and 64 (operate), or 16 (cluster) alone and without a "
+                   "pattern";
         }
         if (!user_pattern_is_valid(right.pattern)) {
             return "pattern must be a queue name or a prefix followed by *, and at most "

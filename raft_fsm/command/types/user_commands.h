@@ -23,7 +23,7 @@
  * exact name, or a prefix followed by *. COMMAND_VERB_CLUSTER cannot be combined with other verbs
  * and takes an empty pattern. Encoded as {u8 verbs, u8 pattern size, pattern}. */
 struct user_right {
-    uint8_t verbs; /* Bits from COMMAND_VERB_INSPECT to COMMAND_VERB_MONITOR. */
+    uint8_t verbs; /* Bits from COMMAND_VERB_INSPECT to COMMAND_VERB_OPERATE. */
     struct slice pattern;
 };
 
@@ -32,8 +32,15 @@ struct user_right {
 bool user_right_next(struct slice *rights, struct user_right *right_out);
 void user_right_put(struct buffer *rights, const struct user_right *right);
 
-/* Returns true if a permission in @rights has COMMAND_VERB_MONITOR itself, not just implied. */
-bool user_rights_have_monitor(struct slice rights);
+/* The versions of USER_SET and QUERY_USERS that added a verb. */
+#define USER_VERSION_MONITOR 2u
+#define USER_VERSION_OPERATE 3u
+
+/* Returns the verbs that were added after @version. */
+uint8_t user_verbs_after(uint8_t version);
+
+/* Returns the first version that has all verbs of @rights. Implied verbs do not count. */
+uint8_t user_rights_version(struct slice rights);
 
 bool user_pattern_is_valid(struct slice pattern);
 
@@ -63,7 +70,7 @@ struct command_user_set {
     struct slice rights;                /* Empty without USER_SET_RIGHTS. */
     uint64_t expires_ms;                /* When the access token expires, or 0 for never. */
     uint8_t hash[KTH_TOKEN_HASH_BYTES]; /* Zero without USER_ADD_TOKEN. */
-    bool knows_monitor;                 /* Set by the decoder. See command_allow_monitor(). */
+    uint8_t version;                    /* Set by the decoder. See command_allow_all_verbs(). */
 };
 
 enum user_delete_what { USER_DELETE_USER = 0, USER_DELETE_TOKEN = 1 };

@@ -3,6 +3,7 @@
  * Rules come before workers, because more workers would not start a job that a rule holds. */
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
 #include "raft_fsm/state/group/group_turns.h"
@@ -74,7 +75,7 @@ static struct cause_row unknown_task_in(const struct fsm *fsm, uint32_t queue, u
     return row;
 }
 
-/* Names the first pending dependency that the client may inspect. */
+/* Names the first pending dependency that the client may see. */
 static struct cause_row dependency_of(const struct fsm *fsm, const struct job *job,
                                       const struct fsm_visibility *visible)
 {
@@ -84,7 +85,7 @@ static struct cause_row dependency_of(const struct fsm *fsm, const struct job *j
         const struct kth_id id = job_after_at(&after, i);
         struct slice queue;
         if ((job->waits_for >> i & 1) == 0 || !fsm_job_queue(fsm, &id, &queue)) continue;
-        if (visible == NULL || visible->sees(visible, queue, COMMAND_VERB_INSPECT)) {
+        if (visible == NULL || visible->sees(visible, queue, VERBS_SHOWING_JOBS)) {
             uint32_t slot = job_table_find(&fsm->jobs, &id);
             bool has_failed =
                 slot != SLOT_NONE && job_at(&fsm->jobs, slot)->state > KTH_JOB_COMPLETED;
@@ -294,7 +295,7 @@ static void put_queue(const struct fsm *fsm, uint32_t queue, void *context, stru
                                : backlog_cause(fsm, queue, &page->survey);
     fsm_step(fsm, 1);
     row.queue = queue_name(&fsm->queues, queue);
-    if (visible != NULL && !visible->sees(visible, row.queue, COMMAND_VERB_INSPECT)) {
+    if (visible != NULL && !visible->sees(visible, row.queue, VERBS_SHOWING_JOBS)) {
         row.name = slice_of(NULL, 0);
         row.job = (struct kth_id){{0}};
     }

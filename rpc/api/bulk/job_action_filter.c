@@ -304,6 +304,7 @@ static void look_up_next(struct call_slot *slot)
     if (dependency == NULL) return;
     slot->dependent = dependency->dependent;
     slot->upstream.call.order.sequence = NULL;
+    slot->upstream.call.accepts_hidden = true;
     command_encode_query_job_row(node_conn_reset(&slot->upstream),
                                  &(struct query_job_row){.id = dependency->id});
     slot_send(slot, on_lookup);

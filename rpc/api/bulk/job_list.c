@@ -275,6 +275,10 @@ static const struct list_kind of_all = {.name = "jobs",
 bool job_list_set(struct list *list, const struct job_filter *filter)
 {
     struct scan_position position;
+    struct call *call = &list->request->upstream.call;
+    /* Bulk actions and lists of errors return no jobs, but a text filter needs the contents. */
+    if (list->take_job != NULL || list->take_error != NULL) call->accepts_hidden = true;
+    if (filter->by.text.size > 0) call->accepts_hidden = false;
     list->jobs = *filter;
     bool is_one =
         filter->by.queue.size > 0 || !kth_id_is_zero(&filter->batch) || uses_dead_list(list);

@@ -212,6 +212,7 @@ static void look_up_next(struct call_slot *slot)
         if (fault.status != KTH_OK || !call_sequence_sets_order(buffer_slice(command))) continue;
         buffer_clear(command);
         slot->shown = row.job;
+        slot->upstream.call.accepts_hidden = true;
         command_encode_query_job_row(command, &(struct query_job_row){.id = row.job});
         if (api_call_parallel(bulk->request, &slot->upstream, slot, on_lookup)) {
             bulk->open_lookups++;

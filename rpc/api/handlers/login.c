@@ -111,7 +111,7 @@ static void send_query(struct api_request *request, struct slice cursor)
     request->handles_errors = true;
     struct buffer *command = api_command(request);
     command_encode_query_page(command, QUERY_USERS, &query);
-    command_allow_monitor(command);
+    command_allow_all_verbs(command);
     api_call(request, on_users);
 }
 

@@ -330,6 +330,7 @@ void jobs_search(struct api_request *request)
         field_error_set(&fault, KTH_ERR_NOMEM, NULL, "out of memory");
     }
     if (api_reject_if_invalid(request, &fault)) return;
+    if (search->filter.by.text.size > 0) request->upstream.call.accepts_hidden = false;
     search->until_ms = api_run_until(request, API_RUN_MS);
     query_queues(search, slice_of(NULL, 0));
 }

@@ -26,7 +26,7 @@ static void encode_page(struct list *list, struct buffer *to)
 {
     const struct query_page query = {.limit = list->limit, .cursor = list->cursor};
     command_encode_query_page(to, QUERY_USERS, &query);
-    command_allow_monitor(to);
+    command_allow_all_verbs(to);
 }
 
 static const struct list_kind users = {.name = "users", .encode = encode_page, .put_row = put_row};
@@ -57,7 +57,7 @@ void user_show(struct api_request *request)
     }
     struct buffer *command = api_command(request);
     user_encode_find(request->names[0], command);
-    command_allow_monitor(command);
+    command_allow_all_verbs(command);
     api_call(request, on_user);
 }
 
@@ -116,7 +116,7 @@ void user_set(struct api_request *request)
     if (!api_reject_if_invalid(request, &fields.fault)) {
         struct buffer *command = api_command(request);
         command_encode_user_set(command, &set);
-        command_allow_monitor(command);
+        command_allow_all_verbs(command);
         api_call(request, on_set);
     }
     buffer_release(&rights);

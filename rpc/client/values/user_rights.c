@@ -12,9 +12,9 @@ static const struct {
     const char *name;
     uint8_t bit;
 } verbs[] = {
-    {"monitor", COMMAND_VERB_MONITOR}, {"inspect", COMMAND_VERB_INSPECT},
-    {"enqueue", COMMAND_VERB_ENQUEUE}, {"claim", COMMAND_VERB_CLAIM},
-    {"manage", COMMAND_VERB_MANAGE},
+    {"monitor", COMMAND_VERB_MONITOR}, {"operate", COMMAND_VERB_OPERATE},
+    {"inspect", COMMAND_VERB_INSPECT}, {"enqueue", COMMAND_VERB_ENQUEUE},
+    {"claim", COMMAND_VERB_CLAIM},     {"manage", COMMAND_VERB_MANAGE},
 };
 
 #define VERBS (sizeof(verbs) / sizeof(verbs[0]))
@@ -46,8 +46,8 @@ static enum kth_status reject_verb(struct slice name, struct error *err)
     suggest_consider(&nearest, USER_RIGHTS_CLUSTER);
     safe_text_set(shown, sizeof(shown), name, "");
     return error_set(err, KTH_ERR_INVALID,
-                     "unknown verb '%s': expected monitor, inspect, enqueue, claim, manage or "
-                     "cluster%s%s%s",
+                     "unknown verb '%s': expected monitor, operate, inspect, enqueue, claim, "
+                     "manage or cluster%s%s%s",
                      shown, nearest.name == NULL ? "" : "; did you mean ",
                      nearest.name == NULL ? "" : nearest.name, nearest.name == NULL ? "" : "?");
 }

@@ -9,7 +9,7 @@
 #include "rpc/net/error.h"
 
 #define USER_RIGHTS_BYTES_MAX (KTH_RIGHTS_MAX * (KTH_PATTERN_MAX + 2u))
-#define USER_VERBS_TEXT_SIZE  40u /* Size of a permission's text without the queue pattern. */
+#define USER_VERBS_TEXT_SIZE  48u /* Size of a permission's text without the queue pattern. */
 #define USER_RIGHT_TEXT_SIZE  (KTH_PATTERN_MAX + USER_VERBS_TEXT_SIZE)
 #define USER_RIGHTS_NONE      "none" /* Written for an empty list of permissions. */
 #define USER_RIGHTS_CLUSTER   "cluster"

@@ -88,9 +88,30 @@ class UsersTest(BrowserTest):
                 self.check("monitor-" + (page.replace("/", "-") or "now"))
         self.button("Sign out wall").click()
 
+    def look_as_operator(self, token: str, pages: tuple[str, ...], job: str) -> None:
+        """Every page works, hides the arguments, and offers only the allowed actions."""
+        self.sign_in("oncall", token)
+        actions = {}
+        for page, actions[page] in self.walk(pages):
+            self.assertNotIn("card-4242", self.text(), page)
+            self.assertNotRegex(" ".join(actions[page]), "Delete|Edit|Copy and edit|Settings|Run now|Cancel…", page)
+            self.assertEqual("Hidden" in self.text(), page.startswith("jobs"), page)
+        self.assertEqual(actions["jobs/" + job], {"Retry now", "Run a copy"})
+        self.assertEqual(actions["schedules/mail"], {"Pause: mail"})
+        self.assertIn("Retry 1 job…", actions["jobs?state=discarded"])
+        self.assertIn("Resume: mail", actions["queues"])
+        for text, shown in (("card", "requires the inspect permission"), (job, "mail is down")):
+            self.open(CLUB, "jobs?text=" + text)
+            self.until_text(shown)
+        self.open(CLUB, "jobs/" + job)
+        self.button("Run a copy").click()
+        self.until_text("Copy of")
+        self.check("operator-job")
+        self.button("Sign out oncall").click()
+
     def test_users_are_turned_on_and_one_who_reads_a_queue_sees_that_alone(self):
         for queue in ("pay", "mail"):
-            ask(CLUB, "POST", "jobs", [{"worker": queue + ".send", "queue": queue}] * 21)
+            ask(CLUB, "POST", "jobs", [{"worker": queue + ".send", "queue": queue, "args": "card-4242"}] * 21)
             job, *others = ask(CLUB, "POST", "jobs/claim", {"queues": [queue], "count": 20})["jobs"]
             ends = [{"id": one["id"], "token": one["token"], "reason": queue + " is down"} for one in others]
             ask(CLUB, "POST", "jobs/fail", {"jobs": [{"id": job["id"], "token": job["token"], "reason": queue + " is down", "permanent": True}, *ends]})
@@ -105,7 +126,7 @@ class UsersTest(BrowserTest):
         self.until_text("Access control is off")
         self.assertNotIn("Sign in", self.js("return document.body.innerText"))
         tokens = {}
-        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail"), ("wall", "monitor:*")):
+        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail"), ("wall", "monitor:*"), ("oncall", "operate,enqueue:mail")):
             self.button("New user…").click()
             self.fill(name=name, lines=rights)
             tokens[name] = self.keep_token()
@@ -136,6 +157,7 @@ class UsersTest(BrowserTest):
             self.assertNotIn(word, left)
 
         self.look_as_monitor(tokens["wall"])
+        self.look_as_operator(tokens["oncall"], pages, job["id"])
         self.sign_in("reader", tokens["reader"])
         self.until_text("Queue mail is paused.")
         self.until_text("Queue mail is failing: 100% of 20 attempts failed in the last 5 min. Latest error: “mail is down”.")

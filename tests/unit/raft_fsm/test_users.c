@@ -91,12 +91,39 @@ TEST(monitor_needs_version_2_and_level_6)
         struct buffer command;
         buffer_init(&command, KTH_COMMAND_BYTES_MAX);
         command_encode_user_set(&command, &set);
-        command_allow_monitor(&command);
+        command_allow_all_verbs(&command);
+        assert_true(command_lower_to_level_4(&command));
         assert_false(command_lower_to_level_4(&command));
         buffer_put(fx_next(fx), command.data, command.size);
         buffer_release(&command);
         assert_int_equal(fx_apply(fx), level == 5 ? KTH_ERR_VERSION : KTH_OK);
     }
+}
+
+/* Sets the permissions of the user "oncall" with @version of the command. */
+static enum kth_status set_in_version(struct fixture *fx, const char *rights, uint8_t version)
+{
+    const struct command_user_set set = rights_of("oncall", rights);
+    struct buffer *entry = fx_next(fx);
+    size_t begin = entry->size;
+    command_encode_user_set(entry, &set);
+    entry->data[begin + 6] = version;
+    return fx_apply(fx);
+}
+
+TEST(only_version_3_at_level_7_grants_or_removes_operate)
+{
+    struct fixture *fx = *state;
+    for (uint32_t level = 6; level <= 7; level++) {
+        command_encode_level(fx_next(fx), &(struct command_level){level});
+        assert_int_equal(fx_apply(fx), KTH_OK);
+        assert_int_equal(set_in_version(fx, "\100\1*", 1), KTH_ERR_INVALID);
+        assert_int_equal(set_in_version(fx, "\100\1*", 2), KTH_ERR_INVALID);
+        assert_int_equal(set_in_version(fx, "\100\1*", 3), level == 6 ? KTH_ERR_VERSION : KTH_OK);
+    }
+    assert_int_equal(set_in_version(fx, MAIL, 1), KTH_ERR_CONFLICT);
+    assert_int_equal(set_in_version(fx, MAIL, 2), KTH_ERR_CONFLICT);
+    assert_int_equal(set_in_version(fx, MAIL, 3), KTH_OK);
 }
 
 TEST(a_user_is_made_changed_and_left_as_it_is)

@@ -13,116 +13,116 @@ USERS = {
     "inspect": ["inspect:a"], "enqueue": ["enqueue:a"], "claim": ["claim:a"], "manage": ["manage:a"],
     "inspect-b": ["inspect:b"], "enqueue-b": ["enqueue:b"], "claim-b": ["claim:b"], "manage-b": ["manage:b"],
     "inspect-all": ["inspect:*"], "manage-all": ["manage:*"],
-    "all": ["cluster"], "anonymous": None,
+    "all": ["cluster"], "anonymous": None, "operate": ["operate:a"],
 }
 
 # . may   x may not (403)   ? there is no such thing, as for any other that there is not (404)   - has to sign in (401)
 JOB, NEW, SESSION, BATCH = "%JOB%", "%NEW%", "%SESSION%", "%BATCH%"
 ROWS = f"""
-GET    /healthz                               .............
-GET    /readyz                                .............
-GET    /openapi.yaml                          .............
-GET    /metrics                               -xxxxxxxx...-
-GET    /v1                                    .............
-GET    /                                      .............
-GET    /ui/app.js                             .............
-GET    /v1/jobs?state=executing&queue=a       -.xx.?xx?...-
-GET    /v1/jobs?state=discarded               -.xx..xx....-
-GET    /v1/jobs/errors?state=discarded&queue=a -.xx.?xx?...-
-GET    /v1/jobs/search                        -.xx..xx....-
-GET    /v1/jobs/search?queue=a                -.xx.?xx?...-
-POST   /v1/jobs                               -x.xxxxxxxx.-  {{"worker": "w", "queue": "a"}}
-POST   /v1/jobs                               -x.xxxxxxxx.-  LINES {{"worker": "w", "queue": "a"}}
-POST   /v1/jobs/enqueue                       -x.xxxxxxxx.-  {{"jobs": [{{"worker": "w", "queue": "a"}}]}}
-POST   /v1/jobs/claim                         -xx.xxxxxxx.-  {{"queues": ["a"]}}
-GET    /v1/jobs/{JOB}                         -.x..?x??...-
-GET    /v1/jobs/{JOB}/before                  -.x..?x??...-
-GET    /v1/jobs/{JOB}/cause                   -.xx.?xx?...-
-PATCH  /v1/jobs/{JOB}                         -xxx.xxx?x..-  {{"priority": 1}}
-DELETE /v1/jobs/{JOB}                         -xxx.xxx?x..-
-POST   /v1/jobs/{JOB}/complete                -xx.xxx?xxx.-  {{"token": "99999"}}
-POST   /v1/jobs/{JOB}/fail                    -xx.xxx?xxx.-  {{"token": "99999", "reason": "no"}}
-POST   /v1/jobs/{JOB}/snooze                  -xx.xxx?xxx.-  {{"token": "99999", "delay_ms": 1}}
-POST   /v1/jobs/{JOB}/release                 -xx.xxx?xxx.-  {{"token": "99999"}}
-POST   /v1/jobs/{JOB}/extend                  -xx.xxx?xxx.-  {{"token": "99999"}}
-POST   /v1/jobs/{JOB}/progress                -xx.xxx?xxx.-  {{"token": "99999", "percent": 1}}
-PUT    /v1/jobs/{JOB}/checkpoint              -xx.xxx?xxx.-  {{"token": "99999", "number": 1}}
-GET    /v1/jobs/{JOB}/checkpoint              -.x..?x??...-
-POST   /v1/jobs/{JOB}/cancel                  -xxx.xxx?x..-  {{"request": true}}
-POST   /v1/jobs/{JOB}/retry                   -xxx.xxx?x..-
-POST   /v1/jobs/{JOB}/rerun                   -xxx.xxx?x..-
-POST   /v1/jobs/complete                      -xx.xxx?xxx.-  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
-POST   /v1/jobs/fail                          -xx.xxx?xxx.-  {{"jobs": [{{"id": "{JOB}", "token": "99999", "reason": "no"}}]}}
-POST   /v1/jobs/snooze                        -xx.xxx?xxx.-  {{"jobs": [{{"id": "{JOB}", "token": "99999", "delay_ms": 1}}]}}
-POST   /v1/jobs/release                       -xx.xxx?xxx.-  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
-POST   /v1/jobs/extend                        -xx.xxx?xxx.-  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
-POST   /v1/jobs/progress                      -xx.xxx?xxx.-  {{"jobs": [{{"id": "{JOB}", "token": "99999", "percent": 1}}]}}
-POST   /v1/jobs/cancel                        -xxx.xxx?x..-  {{"jobs": [{{"id": "{JOB}", "request": true}}]}}
-POST   /v1/jobs/cancel                        -.xx.?xx?...-  {{"where": {{"state": "executing", "queue": "a"}}, "dry": true}}
-POST   /v1/jobs/retry                         -xxx.xxx?x..-  {{"jobs": [{{"id": "{JOB}"}}]}}
-POST   /v1/jobs/rerun                         -xxx.xxx?x..-  {{"jobs": [{{"of": "{JOB}"}}]}}
-POST   /v1/jobs/change                        -xxx.xxx?x..-  {{"jobs": [{{"id": "{JOB}", "priority": 1}}]}}
-POST   /v1/jobs/delete                        -xxx.xxx?x..-  {{"jobs": [{{"id": "{JOB}"}}]}}
-GET    /v1/queues                             -.xx..xx....-
-POST   /v1/queues?import=true                 -xxx.xxxxx..-  LINES {{"name": "a"}}
-POST   /v1/queues/pause                       -xxx.xxxxx..-  {{"queues": ["a"]}}
-POST   /v1/queues/resume                      -xxx.xxxxx..-  {{"queues": ["a"]}}
-GET    /v1/queues/a                           -.xx.?xx?...-
-GET    /v1/queues/a/groups                    -.xx.?xx?...-
-GET    /v1/queues/a/groups/largest            -.xx.?xx?...-
-GET    /v1/causes                             -.xx..xx....-
-PATCH  /v1/queues/a                           -xxx.xxxxx..-  {{"lease_ms": 30000}}
-DELETE /v1/queues/a                           -xxx.xxxxx..-
-POST   /v1/queues/a/pause                     -xxx.xxxxx..-
-POST   /v1/queues/a/resume                    -xxx.xxxxx..-
-GET    /v1/sessions                           -xxxxxxxx...-
-GET    /v1/sessions/queues                    -xxxxxxxx...-
-PUT    /v1/sessions/{NEW}                     -xx.xxx.xxx.-
-POST   /v1/sessions/{NEW}/heartbeat           -xx.xxx.xxx.-
-POST   /v1/sessions/{SESSION}/quiet           -xxxxxxxxx..-
-POST   /v1/sessions/{SESSION}/stop            -xxxxxxxxx..-
-DELETE /v1/sessions/{NEW}                     -xx.xxx.xx..-
-GET    /v1/schedules                          -.xx..xx....-
-POST   /v1/schedules?import=true              -xxxxxxxxxx.-  LINES {{"name": "a", "cron": "@daily", "job": {{"worker": "w", "queue": "b"}}}}
-GET    /v1/schedules/a                        -.xx.?xx?...-
-PUT    /v1/schedules/a                        -xxxxxxxxxx.-  {{"cron": "1 1 1 1 *", "job": {{"worker": "w", "queue": "b"}}}}
-POST   /v1/schedules/a/pause                  -xxx.xxxxx..-
-POST   /v1/schedules/a/resume                 -xxx.xxxxx..-
-POST   /v1/schedules/a/run                    -xxx.xxxxx..-
-DELETE /v1/schedules/gone                     -xxxxxxxxx??-
-POST   /v1/declare                            -xxx.xxxxx..-  {{"queues": {{"a": {{"lease_ms": 30000}}}}, "dry": true}}
-GET    /v1/unique?key=k                       -...........-
-GET    /v1/batches                            -.xx..xx....-
-POST   /v1/batches                            -x.xxx.xxxx.-
-GET    /v1/batches/{BATCH}                    -.xx.?xx?...-
-POST   /v1/batches/{BATCH}/close              -x.xxx?xxxx.-
-POST   /v1/batches/{BATCH}/cancel             -xxx.xxx?x..-
-DELETE /v1/batches/{BATCH}                    -xxx.xxx?x..-
-GET    /v1/events                             -.xx..xx....-
-GET    /v1/events?queue=a                     -.xx..xx....-
-GET    /v1/users                              -...........-
-GET    /v1/users/all                          -??????????.-
-PUT    /v1/users/newcomer                     -xxxxxxxxxx.-  {{"rights": ["inspect:c"]}}
-POST   /v1/users/newcomer/tokens              -xxxxxxxxxx.-  {{"hash": "{'12' * 32}"}}
-DELETE /v1/users/newcomer/tokens/12121212     -xxxxxxxxxx.-
-DELETE /v1/users/newcomer                     -xxxxxxxxxx.-
-GET    /v1/whoami                             -...........-
-POST   /v1/login                              .............  {{"token": "%TOKEN%"}}
-DELETE /v1/login                              .............
-GET    /v1/cluster                            -xxxxxxxx...-
-GET    /v1/history                            -.xx..xx....-
-GET    /v1/tasks                              -.xx..xx....-
-GET    /v1/history?worker=w                   -xxxxxxxx...-
-GET    /v1/history?queue=a                    -.xx.xxxx...-
-GET    /v1/cluster/usage                      -xxxxxxxx...-
-GET    /v1/cluster/backup                     -xxxxxxxxxx.-
-POST   /v1/cluster/transfer                   -xxxxxxxxxx.-  {{"node": 1}}
-POST   /v1/cluster/snapshot                   -xxxxxxxxxx.-
-POST   /v1/cluster/upgrade                    -xxxxxxxxxx.-
-PUT    /v1/nodes/1                            -xxxxxxxxxx.-  {{"address": "127.0.0.1:1"}}
-PATCH  /v1/nodes/1                            -xxxxxxxxxx.-  {{"role": "voter"}}
-POST   /v1/nodes/9/replace                    -xxxxxxxxxx?-
-DELETE /v1/nodes/9                            -xxxxxxxxxx.-
+GET    /healthz                               ..............
+GET    /readyz                                ..............
+GET    /openapi.yaml                          ..............
+GET    /metrics                               -xxxxxxxx...-x
+GET    /v1                                    ..............
+GET    /                                      ..............
+GET    /ui/app.js                             ..............
+GET    /v1/jobs?state=executing&queue=a       -.xx.?xx?...-.
+GET    /v1/jobs?state=discarded               -.xx..xx....-.
+GET    /v1/jobs/errors?state=discarded&queue=a -.xx.?xx?...-.
+GET    /v1/jobs/search                        -.xx..xx....-.
+GET    /v1/jobs/search?queue=a                -.xx.?xx?...-.
+POST   /v1/jobs                               -x.xxxxxxxx.-x  {{"worker": "w", "queue": "a"}}
+POST   /v1/jobs                               -x.xxxxxxxx.-x  LINES {{"worker": "w", "queue": "a"}}
+POST   /v1/jobs/enqueue                       -x.xxxxxxxx.-x  {{"jobs": [{{"worker": "w", "queue": "a"}}]}}
+POST   /v1/jobs/claim                         -xx.xxxxxxx.-x  {{"queues": ["a"]}}
+GET    /v1/jobs/{JOB}                         -.x..?x??...-.
+GET    /v1/jobs/{JOB}/before                  -.x..?x??...-.
+GET    /v1/jobs/{JOB}/cause                   -.xx.?xx?...-.
+PATCH  /v1/jobs/{JOB}                         -xxx.xxx?x..-x  {{"priority": 1}}
+DELETE /v1/jobs/{JOB}                         -xxx.xxx?x..-x
+POST   /v1/jobs/{JOB}/complete                -xx.xxx?xxx.-x  {{"token": "99999"}}
+POST   /v1/jobs/{JOB}/fail                    -xx.xxx?xxx.-x  {{"token": "99999", "reason": "no"}}
+POST   /v1/jobs/{JOB}/snooze                  -xx.xxx?xxx.-x  {{"token": "99999", "delay_ms": 1}}
+POST   /v1/jobs/{JOB}/release                 -xx.xxx?xxx.-x  {{"token": "99999"}}
+POST   /v1/jobs/{JOB}/extend                  -xx.xxx?xxx.-x  {{"token": "99999"}}
+POST   /v1/jobs/{JOB}/progress                -xx.xxx?xxx.-x  {{"token": "99999", "percent": 1}}
+PUT    /v1/jobs/{JOB}/checkpoint              -xx.xxx?xxx.-x  {{"token": "99999", "number": 1}}
+GET    /v1/jobs/{JOB}/checkpoint              -.x..?x??...-x
+POST   /v1/jobs/{JOB}/cancel                  -xxx.xxx?x..-.  {{"request": true}}
+POST   /v1/jobs/{JOB}/retry                   -xxx.xxx?x..-.
+POST   /v1/jobs/{JOB}/rerun                   -xxx.xxx?x..-.
+POST   /v1/jobs/complete                      -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
+POST   /v1/jobs/fail                          -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999", "reason": "no"}}]}}
+POST   /v1/jobs/snooze                        -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999", "delay_ms": 1}}]}}
+POST   /v1/jobs/release                       -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
+POST   /v1/jobs/extend                        -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
+POST   /v1/jobs/progress                      -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999", "percent": 1}}]}}
+POST   /v1/jobs/cancel                        -xxx.xxx?x..-.  {{"jobs": [{{"id": "{JOB}", "request": true}}]}}
+POST   /v1/jobs/cancel                        -.xx.?xx?...-.  {{"where": {{"state": "executing", "queue": "a"}}, "dry": true}}
+POST   /v1/jobs/retry                         -xxx.xxx?x..-.  {{"jobs": [{{"id": "{JOB}"}}]}}
+POST   /v1/jobs/rerun                         -xxx.xxx?x..-.  {{"jobs": [{{"of": "{JOB}"}}]}}
+POST   /v1/jobs/change                        -xxx.xxx?x..-x  {{"jobs": [{{"id": "{JOB}", "priority": 1}}]}}
+POST   /v1/jobs/delete                        -xxx.xxx?x..-x  {{"jobs": [{{"id": "{JOB}"}}]}}
+GET    /v1/queues                             -.xx..xx....-.
+POST   /v1/queues?import=true                 -xxx.xxxxx..-x  LINES {{"name": "a"}}
+POST   /v1/queues/pause                       -xxx.xxxxx..-.  {{"queues": ["a"]}}
+POST   /v1/queues/resume                      -xxx.xxxxx..-.  {{"queues": ["a"]}}
+GET    /v1/queues/a                           -.xx.?xx?...-.
+GET    /v1/queues/a/groups                    -.xx.?xx?...-.
+GET    /v1/queues/a/groups/largest            -.xx.?xx?...-.
+GET    /v1/causes                             -.xx..xx....-.
+PATCH  /v1/queues/a                           -xxx.xxxxx..-x  {{"lease_ms": 30000}}
+DELETE /v1/queues/a                           -xxx.xxxxx..-x
+POST   /v1/queues/a/pause                     -xxx.xxxxx..-.
+POST   /v1/queues/a/resume                    -xxx.xxxxx..-.
+GET    /v1/sessions                           -xxxxxxxx...-x
+GET    /v1/sessions/queues                    -xxxxxxxx...-x
+PUT    /v1/sessions/{NEW}                     -xx.xxx.xxx.-x
+POST   /v1/sessions/{NEW}/heartbeat           -xx.xxx.xxx.-x
+POST   /v1/sessions/{SESSION}/quiet           -xxxxxxxxx..-x
+POST   /v1/sessions/{SESSION}/stop            -xxxxxxxxx..-x
+DELETE /v1/sessions/{NEW}                     -xx.xxx.xx..-x
+GET    /v1/schedules                          -.xx..xx....-.
+POST   /v1/schedules?import=true              -xxxxxxxxxx.-x  LINES {{"name": "a", "cron": "@daily", "job": {{"worker": "w", "queue": "b"}}}}
+GET    /v1/schedules/a                        -.xx.?xx?...-.
+PUT    /v1/schedules/a                        -xxxxxxxxxx.-x  {{"cron": "1 1 1 1 *", "job": {{"worker": "w", "queue": "b"}}}}
+POST   /v1/schedules/a/pause                  -xxx.xxxxx..-.
+POST   /v1/schedules/a/resume                 -xxx.xxxxx..-.
+POST   /v1/schedules/a/run                    -xxx.xxxxx..-x
+DELETE /v1/schedules/gone                     -xxxxxxxxx??-x
+POST   /v1/declare                            -xxx.xxxxx..-x  {{"queues": {{"a": {{"lease_ms": 30000}}}}, "dry": true}}
+GET    /v1/unique?key=k                       -...........-.
+GET    /v1/batches                            -.xx..xx....-.
+POST   /v1/batches                            -x.xxx.xxxx.-x
+GET    /v1/batches/{BATCH}                    -.xx.?xx?...-.
+POST   /v1/batches/{BATCH}/close              -x.xxx?xxxx.-x
+POST   /v1/batches/{BATCH}/cancel             -xxx.xxx?x..-x
+DELETE /v1/batches/{BATCH}                    -xxx.xxx?x..-x
+GET    /v1/events                             -.xx..xx....-.
+GET    /v1/events?queue=a                     -.xx..xx....-.
+GET    /v1/users                              -...........-.
+GET    /v1/users/all                          -??????????.-?
+PUT    /v1/users/newcomer                     -xxxxxxxxxx.-x  {{"rights": ["inspect:c"]}}
+POST   /v1/users/newcomer/tokens              -xxxxxxxxxx.-x  {{"hash": "{'12' * 32}"}}
+DELETE /v1/users/newcomer/tokens/12121212     -xxxxxxxxxx.-x
+DELETE /v1/users/newcomer                     -xxxxxxxxxx.-x
+GET    /v1/whoami                             -...........-.
+POST   /v1/login                              ..............  {{"token": "%TOKEN%"}}
+DELETE /v1/login                              ..............
+GET    /v1/cluster                            -xxxxxxxx...-x
+GET    /v1/history                            -.xx..xx....-.
+GET    /v1/tasks                              -.xx..xx....-.
+GET    /v1/history?worker=w                   -xxxxxxxx...-x
+GET    /v1/history?queue=a                    -.xx.xxxx...-.
+GET    /v1/cluster/usage                      -xxxxxxxx...-x
+GET    /v1/cluster/backup                     -xxxxxxxxxx.-x
+POST   /v1/cluster/transfer                   -xxxxxxxxxx.-x  {{"node": 1}}
+POST   /v1/cluster/snapshot                   -xxxxxxxxxx.-x
+POST   /v1/cluster/upgrade                    -xxxxxxxxxx.-x
+PUT    /v1/nodes/1                            -xxxxxxxxxx.-x  {{"address": "127.0.0.1:1"}}
+PATCH  /v1/nodes/1                            -xxxxxxxxxx.-x  {{"role": "voter"}}
+POST   /v1/nodes/9/replace                    -xxxxxxxxxx?-x
+DELETE /v1/nodes/9                            -xxxxxxxxxx.-x
 """
 LETTERS = {401: "-", 403: "x", 404: "?"}
 
@@ -165,6 +165,8 @@ class MatrixTest(ApiTest):
             places[BATCH] = batch
         text = body[0] if body else ""
         headers = bearer(self.tokens[user])
+        if user == "operate":
+            headers["Kathikon-Accept-Hidden"] = "true"
         if text:
             headers["Content-Type"] = LINES if text.startswith("LINES ") else "application/json"
             text = text.removeprefix("LINES ")

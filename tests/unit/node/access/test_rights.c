@@ -47,20 +47,20 @@ TEST(some_verbs_include_others)
     assert_false(allows("inspect,enqueue,claim,manage:*", COMMAND_VERB_CLUSTER, "a"));
 }
 
-TEST(a_monitor_permission_does_not_change_the_team)
+TEST(monitor_and_operate_do_not_change_the_team)
 {
-    struct rights some = rights("monitor:* claim:mail.*");
+    struct rights some = rights("monitor:* operate:a monitor,operate:b claim:mail.*");
     assert_true(slice_equal(rights_owner_pattern(&some), slice_text("mail.*")));
 }
 
 TEST(what_holds_everywhere_and_somewhere_is_known_at_once)
 {
     struct rights some = rights("manage:* enqueue:a claim:b*");
-    assert_int_equal(some.everywhere,
-                     COMMAND_VERB_MANAGE | COMMAND_VERB_INSPECT | COMMAND_VERB_MONITOR);
-    assert_int_equal(some.somewhere, COMMAND_VERB_MANAGE | COMMAND_VERB_INSPECT |
-                                         COMMAND_VERB_MONITOR | COMMAND_VERB_ENQUEUE |
-                                         COMMAND_VERB_CLAIM);
+    assert_int_equal(some.everywhere, COMMAND_VERB_MANAGE | COMMAND_VERB_OPERATE |
+                                          COMMAND_VERB_INSPECT | COMMAND_VERB_MONITOR);
+    assert_int_equal(some.somewhere, COMMAND_VERB_MANAGE | COMMAND_VERB_OPERATE |
+                                         COMMAND_VERB_INSPECT | COMMAND_VERB_MONITOR |
+                                         COMMAND_VERB_ENQUEUE | COMMAND_VERB_CLAIM);
 }
 
 static struct slice space(const char *text, const char *queue)

@@ -101,9 +101,9 @@ int world_teardown(void **state)
 
 static uint8_t verb_of(const char *word, size_t size)
 {
-    static const char *const words[] = {"inspect", "enqueue", "claim",
-                                        "manage",  "cluster", "monitor"};
-    for (size_t i = 0; i < 6; i++) {
+    static const char *const words[] = {"inspect", "enqueue", "claim",  "manage",
+                                        "cluster", "monitor", "operate"};
+    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
         if (strlen(words[i]) == size && memcmp(words[i], word, size) == 0) return (uint8_t)(1 << i);
     }
     fail_msg("'%.*s' is no verb", (int)size, word);
@@ -148,7 +148,7 @@ void world_user(const char *name, const char *rights, uint8_t token)
     }
     buffer_init(&command, 1u << 16);
     command_encode_user_set(&command, &set);
-    if (user_rights_have_monitor(set.rights)) command_allow_monitor(&command);
+    if (user_rights_version(set.rights) > COMMAND_VERSION) command_allow_all_verbs(&command);
     apply_well(&command);
     buffer_release(&list);
 }

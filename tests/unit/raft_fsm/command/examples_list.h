@@ -125,6 +125,8 @@
     X(query_batches)        \
     X(query_change)         \
     X(user_set)             \
+    X(user_set_3)           \
+    X(query_users_3)        \
     X(user_set_2)           \
     X(user_delete)          \
     X(query_users_2)        \

@@ -71,13 +71,15 @@ void example_user_set_2(struct buffer *to)
         .rights = slice_of(monitor_rights, sizeof(monitor_rights)),
     };
     command_encode_user_set(to, &set);
-    command_allow_monitor(to);
+    command_allow_all_verbs(to);
+    (void)command_lower_to_level_4(to);
 }
 
 void example_query_users_2(struct buffer *to)
 {
     example_query_users(to);
-    command_allow_monitor(to);
+    command_allow_all_verbs(to);
+    (void)command_lower_to_level_4(to);
 }
 
 void example_result_users_2(struct buffer *to)
@@ -98,4 +100,25 @@ void example_query_queues_2(struct buffer *to)
 {
     const struct query_page page = {.limit = 50, .cursor = slice_text("mail")};
     command_encode_inspectable_queues(to, &page);
+}
+
+/* ---- The operate permission ---- */
+
+void example_user_set_3(struct buffer *to)
+{
+    static const uint8_t operate_rights[] = {COMMAND_VERB_OPERATE, 1, '*'};
+    const struct command_user_set set = {
+        .what = USER_SET_RIGHTS,
+        .right_count = 1,
+        .name = slice_text("oncall"),
+        .rights = slice_of(operate_rights, sizeof(operate_rights)),
+    };
+    command_encode_user_set(to, &set);
+    command_allow_all_verbs(to);
+}
+
+void example_query_users_3(struct buffer *to)
+{
+    example_query_users(to);
+    command_allow_all_verbs(to);
 }

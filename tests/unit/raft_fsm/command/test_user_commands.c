@@ -84,7 +84,7 @@ TEST(a_right_has_verbs_and_one_pattern)
         {2, slice_text("mail"), NULL},       {8, slice_of(longest, KTH_PATTERN_MAX), NULL},
         {16, slice_text(""), NULL},          {8, slice_of(longest, KTH_PATTERN_MAX + 1), "128"},
         {0, slice_text("*"), "verbs"},       {16, slice_text("*"), "verbs"},
-        {17, slice_text(""), "verbs"},       {64, slice_text("*"), "verbs"},
+        {17, slice_text(""), "verbs"},       {128, slice_text("*"), "verbs"},
         {1, slice_text(""), "pattern"},      {1, slice_text("ma*il"), "pattern"},
         {1, slice_text("*mail"), "pattern"}, {1, slice_text("mail**"), "pattern"},
         {1, slice_text("a b*"), "pattern"},

@@ -13,7 +13,7 @@ TEST(what_is_read_is_shown_as_it_was_written)
         const char *pattern;
     } rights[] = {
         {"enqueue,claim:mail.*", COMMAND_VERB_ENQUEUE | COMMAND_VERB_CLAIM, "mail.*"},
-        {"monitor,inspect,enqueue,claim,manage:a", COMMAND_VERB_SOME_OR_MONITOR, "a"},
+        {"monitor,operate,inspect,enqueue,claim,manage:a", COMMAND_VERB_SOME_OR_MONITOR, "a"},
         {"inspect:*", COMMAND_VERB_INSPECT, "*"},
         {"manage:team/a:b", COMMAND_VERB_MANAGE, "team/a:b"},
         {"cluster", COMMAND_VERB_CLUSTER, ""},
@@ -44,8 +44,8 @@ TEST(what_is_no_right_is_told_and_changes_nothing)
         const char *words;
     } wrong[] = {
         {"clam:mail", "did you mean claim?"},
-        {"mail.*",
-         "unknown verb 'mail.*': expected monitor, inspect, enqueue, claim, manage or cluster"},
+        {"mail.*", "unknown verb 'mail.*': expected monitor, operate, inspect, enqueue, claim, "
+                   "manage or cluster"},
         {"", "unknown verb ''"},
         {"claim,:mail", "unknown verb ''"},
         {"enqueue,claim", "write enqueue,claim:mail.* or, for all queues, enqueue,claim:*"},

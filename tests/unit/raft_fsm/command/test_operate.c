@@ -1,0 +1,40 @@
+/* test_operate.c - Tests the encoding of hidden jobs, and that no command can store such a job. */
+#include "raft_fsm/command/queries/operate.h"
+
+#include "raft_fsm/command/job_export.h"
+#include "raft_fsm/command/job_record.h"
+#include "tests/support/golden.h"
+#include "tests/support/test.h"
+#include "tests/unit/raft_fsm/command/examples.h"
+
+TEST(a_hidden_record_can_be_read_but_not_imported)
+{
+    uint8_t options[KTH_OPTIONS_MAX];
+    struct kth_job job;
+    struct job_export export;
+    struct buffer record;
+    example_job(&job);
+    assert_false(job_is_hidden(&job));
+    job_hide(&job, options);
+    buffer_init(&record, KTH_RESULT_BYTES_MAX);
+    job_record_put(&record, &job, 1, slice_of(NULL, 0));
+    assert_true(golden_equal("command/hidden_job_record.hex", buffer_slice(&record)));
+    assert_int_equal(kth_job_decode(record.data, record.size, &job), KTH_OK);
+    assert_true(job_is_hidden(&job));
+    assert_int_equal(job.args.size + job.result.size + job.note.size + kth_job_meta(&job).size, 0);
+    assert_int_equal(job_export_decode(buffer_slice(&record), &export), KTH_ERR_FORMAT);
+    buffer_release(&record);
+}
+
+TEST(a_hidden_template_cannot_be_stored)
+{
+    const struct job_spec spec = {.worker = slice_text("charge"), .args = slice_text("card")};
+    const char *why = NULL;
+    struct buffer job;
+    buffer_init(&job, KTH_COMMAND_BYTES_MAX);
+    job_template_put_hidden(&job, &spec);
+    assert_true(golden_equal("command/hidden_job_template.hex", buffer_slice(&job)));
+    assert_true(job_template_is_hidden(buffer_slice(&job)));
+    assert_int_equal(job_template_check(buffer_slice(&job), &why), KTH_ERR_INVALID);
+    buffer_release(&job);
+}
