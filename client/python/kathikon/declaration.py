@@ -48,7 +48,7 @@ class QueueSettings(TypedDict, total=False):
     jitter_percent: int | None
     executing_max: int | None
     waiting_max: int | None
-    rate: tuple[int, float | timedelta] | None
+    rate: tuple[int, float | timedelta] | list[Any] | None
     dead_letter_queue: str | None
     dead_letter_after: int | None
     keep_completed: int | None

@@ -6,7 +6,7 @@ import inspect
 import os
 import socket
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import AbstractContextManager, ContextDecorator, contextmanager, nullcontext
 from datetime import timedelta
 from functools import partial
@@ -65,7 +65,7 @@ class Worker:
     def __init__(
         self,
         client: Client | None = None,
-        queues: Sequence[str] | None = None,
+        queues: Collection[str] | None = None,
         *,
         concurrency: int | Mapping[str, int] = CONCURRENCY,
         prefetch: int = 0,

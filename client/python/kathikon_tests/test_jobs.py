@@ -35,7 +35,7 @@ class JsonTest(unittest.TestCase):
 class JobTest(unittest.TestCase):
     def test_type_checkers_know_every_option(self):
         def hints(kind):
-            return {**get_type_hints(kind), "if_failed": None}  # Options accepts any string, as in the releases
+            return {**get_type_hints(kind), **dict.fromkeys(["if_failed", "tags", "after", "group_rate"])}  # Options keeps its released types
         self.assertEqual(hints(kathikon.OptionArguments), hints(kathikon.Options))
 
     def setUp(self):

@@ -1,5 +1,5 @@
 """Input for the type checker. Each comment marks an error that the checker must report."""
-from kathikon import WAITING, Client, Cron, Job, OptionArguments, task
+from kathikon import WAITING, Client, Cron, Job, OptionArguments, Worker, task
 
 
 @task("mail.send", queue="mail")
@@ -36,6 +36,13 @@ send_mail.options(if_failed="ignore")  # type: ignore[arg-type]
 load_user.job(7).with_options(delay="5m")  # type: ignore[arg-type]
 task("other", max_retries=3)  # type: ignore[call-arg]
 keyed.batch(needs=1)  # type: ignore[call-arg]
+
+send_mail.options(tags={"mail"}, after={"first": good}.values(), group="ada", group_rate=[100, 60])
+task("sets", tags=frozenset(["mail"]), discard_on=[KeyError, OSError], backoff={"first": 10}.values())
+Worker(queues={"mail": 1}.keys())
+Client().declare(queues={"mail": {"rate": [100, 60]}})
+send_mail.options(tags={7})  # type: ignore[arg-type]
+send_mail.options(after=iter([good]))  # type: ignore[arg-type]  # only the first job would get the dependency
 
 changed: str = Client().declare("shop.", schedules={"a": Cron("@daily", load_user.job(7))}, queues={"mail": {"rate": (100, 60), "lease": None}})[0].name
 cancelled: int = Client().jobs(queue="mail", states=WAITING).cancel_all().done
