@@ -210,6 +210,20 @@ class RailsStepsTest < Minitest::Test
     Object.send(:remove_const, :JobIteration)
   end
 
+  def test_job_iteration_keeps_its_cursor_only_if_the_lease_has_survived_an_outage
+    { false => [7, 1], true => [nil, 2] }.each do |is_lost, expected|
+      resumed = run_job do
+        job = Kathikon.current
+        next [cursor, job.attempt] if Kathikon.step("first lease") { job.token } != job.token
+        Kathikon.client.request("POST", "/v1/jobs/#{job.id}/fail", { token: job.token, reason: "lost", retry_in_ms: 1 }) if is_lost
+        job.stop("lost", presumed: true)
+        self.cursor = 7
+        retry_job if Kathikon::ActiveJobs::IterationAdapter.call
+      end
+      assert_equal expected, resumed
+    end
+  end
+
   def test_a_change_also_drops_the_unmarked_steps_that_the_last_attempt_skipped
     [client, client_rejecting(/PATCH/, 403)].each do |worker_client|
       sent = []
