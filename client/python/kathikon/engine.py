@@ -57,6 +57,7 @@ class Engine:
         self.watchdog = WatchdogLink(*(plan.client.transport.settings for plan in plans))
         self.identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid(), "ttl_ms": self.ttl_ms}
         self.is_embedded = embedded
+        self.is_stalled = False  # see check_hung()
         self.survives_rejection = embedded or spans_clusters(plans)
         self.has_connected = asyncio.Event()  # a pool has opened a session
         self.changed = asyncio.Event()
@@ -116,7 +117,7 @@ class Engine:
             pool.start()
         self.spawn(self.pools[0].forever(self._read_watchdog))
         if self._health is not None:
-            self.spawn(self._health.maintain(self.has_connected))
+            self.spawn(self._health.maintain(self.has_connected, lambda: not self.is_stalled))
         while not self._stopping:
             await self._wait_for_change()
         self._be_quiet()
@@ -196,16 +197,29 @@ class Engine:
         return self._assigned[index]
 
     def fail(self, error: errors.Error) -> None:
-        """Shut down gracefully because of an error."""
+        """Shut down a standalone worker gracefully. Its run() then raises the error."""
         self.error = self.error or error
-        if self.is_embedded:  # otherwise run() raises the error
-            log.error("shutting down: %s", error)
         self._stop()
 
     def check_hung(self) -> None:
-        """Shut down if more handlers have outlasted their time limit than the worker has slots."""
-        if (hung := sum(pool.slots.hung for pool in self.pools)) > self._hung_max:
-            self.fail(errors.Error(f"{hung} handlers are still running after their time limit"))
+        """Shut down if more handlers have outlasted their time limit than the worker has slots.
+
+        No supervisor would restart an embedded worker, so it stalls instead: it claims no jobs until enough handlers return.
+        """
+        hung = sum(pool.slots.hung for pool in self.pools)
+        if (hung > self._hung_max) == self.is_stalled:
+            return
+        error = errors.Error(f"{hung} handlers are still running after their time limit")
+        if not self.is_embedded:
+            return self.fail(error)
+        self.is_stalled = not self.is_stalled
+        if self.is_stalled:
+            log.error("the worker is stalled, and claims no jobs: %s", error)
+            self.pools[0].slots.report_error(error)
+        else:
+            log.warning("the worker is no longer stalled")
+        for pool in self.pools:
+            pool.review_claims()
 
     def apply_control(self, wish: str | None) -> None:
         """Apply a control request (quiet or stop)."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 import asyncio
 import os
 import tempfile
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -27,12 +28,13 @@ class HealthFile:
         except OSError as error:
             raise Invalid(f"cannot use {self._path} as the health file: {error.strerror}", field="health_file") from None
 
-    async def maintain(self, ready: asyncio.Event) -> None:
-        """Create the file once the worker is ready, and touch it until this coroutine is cancelled. Then remove it."""
+    async def maintain(self, ready: asyncio.Event, is_healthy: Callable[[], bool]) -> None:
+        """Create the file once the worker is ready, and touch it while the worker is healthy. Remove it on cancellation."""
         await ready.wait()
         try:
             while True:
-                self._touch()
+                if is_healthy():
+                    self._touch()
                 await asyncio.sleep(INTERVAL)
         finally:
             with suppress(OSError):

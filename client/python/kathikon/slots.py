@@ -25,7 +25,7 @@ class Slots:
     """Runs at most `concurrency` jobs at once. Prefetched jobs wait here. Use it only from the engine's event loop.
 
     `do` and `on_error` are called in pool threads. `on_outcome` is called once for each job, `on_time_limits` before
-    jobs with a time limit start, and `on_hung` when a handler reaches its time limit.
+    jobs with a time limit start, and `on_hung` when a handler reaches its time limit or returns after that.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, concurrency: int, prefetch: int, *, do: Callable[[Attempt], Outcome | None],
@@ -141,6 +141,7 @@ class Slots:
         error, held.attempt._error = held.attempt._error, None
         if held.work is None:  # the job has already failed at its time limit
             self.hung -= not task.manner.process
+            self._on_hung()
             return
         if held.timer is not None:
             held.timer.cancel()

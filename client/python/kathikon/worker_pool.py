@@ -90,6 +90,10 @@ class WorkerPool:
 
     def quiet(self) -> None:
         self._quiet = True
+        self.review_claims()
+
+    def review_claims(self) -> None:
+        """Apply a change in whether the pool may claim jobs."""
         self.slots.release_unstarted()
         self._changed.set()
         self._resend_claims()
@@ -147,6 +151,9 @@ class WorkerPool:
 
     # ---- Claiming jobs ----
 
+    def _is_paused(self) -> bool:
+        return self._quiet or self._engine.is_stalled
+
     async def _dispatch(self) -> None:
         """Start a claim in the background if one is due, and otherwise wait for a change."""
         if not self.session_number:
@@ -161,7 +168,7 @@ class WorkerPool:
         self.slots.fill()
         room = min(self._held_max - len(self.held) - claims.reserved, CLAIM_JOBS_MAX)
         free = min(self.slots.free() - claims.reserved, room)
-        if self._quiet or free <= 0 or not self._watchdog_ready or not claims.can_begin():
+        if self._is_paused() or free <= 0 or not self._watchdog_ready or not claims.can_begin():
             self._changed.clear()
             await self._changed.wait()
             if not self.session_number:
@@ -191,7 +198,7 @@ class WorkerPool:
         fields = {"queues": self._plan.queues, "count": claim.count, "session": self._session, "number": claim.number}
         if claim.prefetch:
             fields["prefetch"] = claim.prefetch
-        wait = 0.0 if self._quiet else EXTRA_WAIT if claim.is_extra else self._wait
+        wait = 0.0 if self._is_paused() else EXTRA_WAIT if claim.is_extra else self._wait
         sent_at = time.monotonic()
         try:
             jobs = (await self._request("POST", "/v1/jobs/claim", fields, None if claim.is_retry else CLAIM_WAIT, wait))["jobs"]
@@ -229,7 +236,7 @@ class WorkerPool:
         new = [self._take(job, sent_at) for job in jobs]
         if any(held.lease / 3 < self._heartbeat_interval for held in new):
             self.sync_watchdog()  # do this before a handler starts, because the handler may never release the GIL
-        if self._quiet:  # the response arrived after the worker stopped claiming
+        if self._is_paused():  # the response arrived after the worker stopped claiming
             for held in new:
                 self._on_outcome(held, ("release", {}))
         else:

@@ -57,7 +57,6 @@ module Tasks
   DISCARDS, HOOK_MAY_END = Thread::Queue.new, Thread::Queue.new
   hook = ->(job, error) { (DISCARDS << [Kathikon.client.get(job.id)["state"], error.message]) && HOOK_MAY_END.pop }
   task(:Dies, "dies", process: true, max_attempts: 2, backoff: [0], on_discard: hook) { exit!(3) }
-  task(:Hang, "hang", time_limit: 0.1) { sleep }
   task(:Alone, "alone", process: true) do |dies: false|
     Kathikon.current.progress(7, "alone")
     dies ? exit!(3) : [Process.pid, Kathikon.current.before(partial: true).to_a.size]
@@ -306,6 +305,16 @@ class WorkerTest < Minitest::Test
     end
   end
 
+  def test_an_embedded_worker_resumes_once_its_watchdog_can_start
+    with_log do |log|
+      worker = Kathikon::Worker.new(queues: ["ruby"])
+      Replace.during(RbConfig, :ruby, "/nonexistent/ruby") { worker.start && until_it { log.string.include?("cannot start the watchdog") } }
+      assert_equal 2, Tasks::Add.enqueue(a: 1).result(timeout: 15 * LEASE)
+    ensure
+      worker.stop
+    end
+  end
+
   def test_a_trace_reaches_the_worker_through_the_cluster
     parent = "00-#{"1" * 32}-#{"2" * 16}-01 shop=1"
     seen = Thread::Queue.new
@@ -374,16 +383,6 @@ class WorkerTest < Minitest::Test
       assert_equal [1, 2, 3, 4, 5], results.call
       assert_equal [1, 1], [rejected, said.string.scan("prefetching is off").size]
     ensure
-      worker.stop
-    end
-  end
-
-  def test_one_whose_handlers_all_hang_says_so_and_ends
-    with_log do |said|
-      worker = Kathikon::Worker.new(queues: ["hang"], concurrency: 1).start
-      hang = Array.new(2) { Tasks::Hang.set(queue: "hang", max_attempts: 1).enqueue }
-      hang.each { |job| assert_match(/time limit/, assert_raises(Kathikon::JobFailed) { job.result }.message) }
-      until_it { said.string.include?("2 handlers are still running") }
       worker.stop
     end
   end

@@ -97,6 +97,12 @@ class PoolRun(Run):
             case "touched":
                 os.utime(self.health, (0, 0))
                 await expect("the health file", "fresh", self.health_state)
+            case "stalled":
+                await super().step("logs the worker is stalled", worker, proxy)
+                await super().step("no claims", worker, proxy)
+                os.utime(self.health, (0, 0))
+                await super().step("no claims", worker, proxy)  # this takes longer than the interval between touches
+                await expect("the health file", "stale", self.health_state)
             case "no health file":
                 await expect("the health file", "missing", self.health_state)
             case _:

@@ -24,6 +24,7 @@ module Kathikon
     # An `embedded` worker runs inside a larger program, so it keeps running even if a cluster rejects it.
     def initialize(worker, embedded)
       @worker, @embedded, @finished = worker, embedded, Thread::Queue.new
+      @stalls = [] # the causes for which the worker claims no jobs
       @lock, @assigned = Mutex.new, {} # the queues of each PoolPlan that has opened a session
       @health = worker.health_file && HealthFile.new(worker.health_file)
       @watchdog = WatchdogProcess.new(worker.plans.map { |plan| plan.client.transport.settings })
@@ -33,7 +34,7 @@ module Kathikon
     end
 
     def run
-      listener = Thread.new { forever(method(:stop_with)) { listen } }
+      listener = Thread.new { forever(->(error) { stall(:watchdog, error) }) { listen } }
       threads = @pools.map { |pool| Thread.new { pool.run } }
       threads.each { |thread| report_health until thread.join(@health && HealthFile::INTERVAL) }
       listener.kill.join(Pool::EXIT_TIMEOUT)
@@ -67,11 +68,22 @@ module Kathikon
       end
     end
 
+    # Shuts down a standalone worker. Worker#run then raises the error.
     def stop_with(error)
       @error ||= error
-      Kathikon.log(:error, "shutting down: #{error.message}") if @embedded # otherwise Worker#run raises the error
       stop
     end
+
+    # Stalls the worker while more of a pool's handlers have outlasted their time limit than the worker has slots.
+    def check_hung
+      @lock.synchronize do
+        hung = @pools.map(&:hung).max
+        next resume(:handlers) if hung <= @worker.plans.sum(&:concurrency)
+        stall(:handlers, Error.new("#{hung} handlers are still running after their time limit"))
+      end
+    end
+
+    def stalled? = !@stalls.empty?
 
     def notify_error(error, attempt = nil) = Thread.new { @worker.notify_error(error, attempt) } # the callback may be slow
 
@@ -91,7 +103,18 @@ module Kathikon
 
     private
 
-    def report_health = (@health.touch if @healthy ||= @pools.any?(&:session_open?))
+    # Stops claiming jobs until the cause is gone. A standalone worker shuts down instead, so that its supervisor restarts it.
+    def stall(cause, error)
+      return stop_with(error) unless @embedded
+      return if @stalls.include?(cause)
+      @stalls << cause
+      @pools.each(&:withdraw_claims)
+      Kathikon.log(:error, "the worker is stalled, and claims no jobs: #{error.message}")
+      notify_error(error)
+    end
+
+    def resume(cause) = (Kathikon.log(:warn, "the worker is no longer stalled") if @stalls.delete(cause) && !stalled?)
+    def report_health = (@health.touch if (@connected ||= @pools.any?(&:session_open?)) && !stalled?)
 
     def report_bug(error)
       Kathikon.log(:error, "internal error in the worker; continuing: #{Endings.reason_of(error)}")
@@ -101,6 +124,7 @@ module Kathikon
     # Handles one message from the watchdog. A control request to any session applies to all pools.
     def listen
       message = @watchdog.listen
+      resume(:watchdog)
       @pools[message["pool"]].receive(message)
       control = message["wish"]
       return if control.nil? || [control, "stop"].include?(@control)

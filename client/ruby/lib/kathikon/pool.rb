@@ -91,6 +91,14 @@ module Kathikon
 
     def quiet
       change { @quiet = true }
+      withdraw_claims
+    end
+
+    # Returns the number of handlers that are still running after their time limit.
+    def hung = @hung.count(&:alive?)
+
+    # Releases the prefetched jobs and ends the long polls of a pool that has stopped claiming.
+    def withdraw_claims
       release_prefetched
       interrupt_claims
     end
@@ -126,6 +134,7 @@ module Kathikon
 
     def log(...) = Kathikon.log(...)
     def change = @lock.synchronize { yield.tap { [@changed, @claimable].each(&:broadcast) } }
+    def paused? = @quiet || @engine.stalled?
     def send_outcomes = @reporter.send_outcomes
     def interrupt_claims = @lock.synchronize { @claims.open.each { |claim| claim.thread.raise(Cut) } }
     def request_timeout = REQUEST_TIMEOUT * [@transport.settings.nodes.size, 2].min # one of several nodes gets half
@@ -214,7 +223,7 @@ module Kathikon
       body = { queues: queues, session: claim.session, number: claim.number, count: claim.slots, prefetch: prefetch.nonzero? }.compact
       wait = claim.extra ? EXTRA_WAIT : @claim_wait
       timeout, claim.retried = claim.retried ? request_timeout : CLAIM_WAIT, true # all nodes may be slow
-      request("POST", "/v1/jobs/claim", body, timeout: timeout, wait: @quiet ? 0.0 : wait)["jobs"]
+      request("POST", "/v1/jobs/claim", body, timeout: timeout, wait: paused? ? 0.0 : wait)["jobs"]
     rescue Invalid => e
       raise unless e.status == 400 && prefetch.positive?
       post_claim(claim, queues, 0).tap { @prefetch.turn_off }
@@ -242,7 +251,7 @@ module Kathikon
       return (own if !own.undecodable || @claims.recovers?(own)) if own
       room = [CLAIM_MAX, @held_max - @held.size - @claims.reserved].min
       free = [@slots.free - @claims.reserved, room].min
-      return if @quiet || free <= 0 || !@opened || !@watchdog_ready || !@claims.can_start?
+      return if paused? || free <= 0 || !@opened || !@watchdog_ready || !@claims.can_start?
       @single_claims = [0, @single_claims - 1].max
       claim = @single_claims.positive? ? @claims.start(@session, 1, 0) : @claims.start(@session, free, [@prefetch.count, room - free].min)
       @claimable.signal if claim.slots < free
@@ -282,9 +291,10 @@ module Kathikon
     end
 
     # Releases the prefetched jobs if the handlers have turned slow. This also starts the jobs for which
-    # no thread could be created earlier.
+    # no thread could be created earlier, and resumes a stalled worker.
     def release_stale
       sleep(@worker.prefetch.positive? ? Prefetch::WAIT_MAX / 2 : TICK)
+      @engine.check_hung if @engine.stalled?
       release_prefetched { |attempt| Prefetch.stale?(attempt) }
     end
 
@@ -300,7 +310,7 @@ module Kathikon
     def work_on(attempt)
       ending = THREAD_ENDED
       is_late = Kathikon.now >= attempt.requested_at + attempt.lease # another worker may have the job
-      ending = @quiet || is_late || attempt.stop_reason || Prefetch.stale?(attempt) ? unstarted(attempt) : ending_of(attempt)
+      ending = paused? || is_late || attempt.stop_reason || Prefetch.stale?(attempt) ? unstarted(attempt) : ending_of(attempt)
     ensure
       finish(attempt, ending.equal?(THREAD_ENDED) && !@ended ? with_backoff(Task.find(attempt), attempt, ending) : ending)
     end
@@ -374,11 +384,10 @@ module Kathikon
       Endings.of_stop("time limit")
     end
 
-    # Tracks a handler that is still running after its time limit. Its slot is reused, but too many
-    # such handlers stop the worker.
+    # Tracks a handler that is still running after its time limit. Its slot is reused.
     def track_hung(work)
-      count = @lock.synchronize { (@hung = @hung.select(&:alive?) << work).size }
-      @engine.stop_with(Error.new("#{count} handlers are still running after their time limit")) if count > @worker.plans.sum(&:concurrency)
+      @lock.synchronize { @hung = @hung.select(&:alive?) << work }
+      @engine.check_hung
     end
 
     # Returns the attempt's outcome (`ending`) with the task's backoff added, unless the handler

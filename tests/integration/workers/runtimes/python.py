@@ -241,6 +241,7 @@ def late():
 
 task("late", queue=QUEUE)(late)
 task("late-once", queue=QUEUE)(lambda: first_call() and late())
+task("overdue", queue=QUEUE, time_limit=0.2)(slow.function)
 task("late-limited", queue=QUEUE, time_limit=1)(late)
 
 
@@ -343,7 +344,7 @@ if __name__ != "__main__":  # a process of its own has to find them by the name 
 if __name__ == "__main__":  # a program with a worker in it: after SIGTERM it still has a request to answer
     told = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: told.set())
-    with Worker(concurrency=2, grace=float(GRACE), around=around_each, transaction=transaction,
+    with Worker(concurrency=2, grace=float(GRACE), around=around_each, transaction=transaction, health_file=os.environ.get("HEALTH_FILE"),
                 on_error=error_hook if "ERROR_HOOK" in os.environ else None):
         while not told.wait(0.1):
             pass

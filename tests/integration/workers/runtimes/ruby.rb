@@ -67,6 +67,7 @@ handle("twin", client: Kathikon::Client.new(ENV.fetch("KATHIKON_URL"))) { "ok" }
 handle("cross") { DoSecond.enqueue.id }
 handle("odd") { raise Kathikon::Discard, "no picture: caf\xE9" }
 handle("hang", time_limit: 1) { sleep }
+handle("overdue", time_limit: 0.2) { sleep 0.1 until File.exist?("#{STARTED}.go") }
 handle("hog") do # no other thread runs meanwhile
   Fiddle::Function.new(Fiddle::Handle::DEFAULT["sleep"], [Fiddle::TYPE_INT], Fiddle::TYPE_INT, need_gvl: true).call(LONG)
 end
