@@ -4,7 +4,8 @@
 #
 #   tests/integration/compat/test_behavior.sh [--all] [SUBJECT...]
 #
-# A subject is a directory in tests/releases/behavior, or `self` for the comparer's unit test. The default is all of them.
+# A subject is a directory in tests/releases/behavior, or `self` for the comparer's unit test. The default is all of them, but
+# those in events/ only with --all.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 speed_up_runtimes
@@ -58,6 +59,7 @@ observe() {
 if [ $# -eq 0 ]; then
   set -- self
   for program in "$behavior"/*/run; do set -- "$@" "$(basename "${program%/run}")"; done
+  [ "$compared" != "$releases" ] || set -- "$@" events/{python,ruby,rails}
 fi
 [ "$*" = self ] || extract_releases
 for subject; do

@@ -136,7 +136,7 @@ def show_shutdown(node, worker, combinations):
 def drive(command, hooks=(), uses=(), ends=(), has_task_clients=False, can_shut_down=True):
     """Prints all combinations. The lists have the features that the program supports in addition to the basic ones."""
     hooks = ["plain", *hooks]
-    usual_hooks = [hook for hook in hooks if hook in ("plain", "transaction")]
+    usual_hooks = [hook for hook in hooks if hook in ("plain", "around", "transaction")]
     reactions = list(product(usual_hooks, ["no step"], ["give up", "return"]))
     cleanups = [("plain", use, "clean up") for use in uses if use in ("step", "checkpoint")]
     for directory in "effects", "spool":

@@ -16,7 +16,8 @@ from version import FACTOR, since
 LEASE_MS = 10_000 + 2000 * FACTOR
 # The first release with each feature, if a package is older than that.
 FEATURES = {"charge step": "0.4.0", "row step": "0.4.0", "large step": "0.4.0", "handled large step": "0.4.0", "checkpoint": "0.4.0",
-            "external step": "0.5.0", "module step": "0.5.0", "transaction": "0.3.0", "failing commit": "0.3.0", "swallowing hook": "0.3.0"}
+            "external step": "0.5.0", "module step": "0.5.0", "transaction": "0.3.0", "failing commit": "0.3.0", "swallowing hook": "0.3.0",
+            "IterationJob": "0.5.0"}
 
 
 class Case(namedtuple("Case", "hook task work event")):
@@ -30,6 +31,14 @@ class Case(namedtuple("Case", "hook task work event")):
 
     def queue(self):
         return "plain" if self.hook in ("no hook", "own transaction") else "hooked"
+
+    def task_name(self) -> str:
+        """Returns the task's name. Each task has a twin with a time limit."""
+        return f"limited {self.task}" if "time limit" in self.event else self.task
+
+    def options(self) -> dict[str, int]:
+        """Returns the job's options, which prevent a retry that would overlap the late handler."""
+        return {"max_attempts": 1} if self.event.endswith(("time limit", "lost lease")) else {}
 
     def effects(self):
         path = Path("effects", str(self))
@@ -57,8 +66,7 @@ class Jobs:
                       {"backoff": "fixed", "backoff_base_ms": 1, "backoff_cap_ms": 1, "max_attempts": 3, "lease_ms": LEASE_MS})
 
     def enqueue(self, case):
-        options = {"max_attempts": 1} if "time limit" in case.event else {}  # a retry would overlap the late handler
-        return self.node.enqueue(case.task, case.arguments(), queue=case.queue(), **options)
+        return self.node.enqueue(case.task_name(), case.arguments(), queue=case.queue(), **case.options())
 
     def run(self, cases):
         """Runs one job at a time, because SQLite allows one writer. Any job that appears meanwhile is that job's successor."""
@@ -84,6 +92,12 @@ class Jobs:
         for case in cases:
             self.node.call("POST", f"/v1/jobs/{self._ids[case][0]}/cancel", {"request": True})
         self.finish(cases)
+
+    def lose_leases(self, cases: list[Case]) -> None:
+        self.begin(cases)
+        for id in (self._ids[case][0] for case in cases):
+            self.node.call("POST", f"/v1/jobs/{id}/fail", {"token": self.node.job(id)["token"], "reason": "the test ended the lease"})
+        wait_for_effect(cases, "lost")
 
     @contextmanager
     def outage(self, cases):

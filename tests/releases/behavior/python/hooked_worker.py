@@ -8,7 +8,8 @@ from tasks import note
 
 @contextmanager
 def hook(job):
-    name, kind = job.args["name"], job.args["hook"]
+    arguments = job.args.get("kwargs", job.args)  # django.tasks nests them
+    name, kind = arguments["name"], arguments["hook"]
     try:
         with transaction.atomic():
             yield

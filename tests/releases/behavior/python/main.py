@@ -7,7 +7,7 @@ from pathlib import Path
 
 from database_driver import clients
 from database_driver.jobs import Jobs, combine
-from processes import Node, start, stop
+from processes import Node, output, start, stop
 from version import CLIENT, since
 
 HERE = Path(__file__).parent
@@ -67,7 +67,7 @@ if "KATHIKON_COMPAT" in os.environ:  # only one later combination has a conflict
     jobs.report()
     sys.exit()
 
-jobs.begin(combine(["transaction"], ["limited"], ["nothing"], ["time limit", "ignored time limit"]))
+jobs.begin(combine(["transaction"], ["def"], ["nothing"], ["time limit", "ignored time limit"]))
 jobs.cancel(combine(HOOKS, TASKS, ["nothing", "charge step"], ["cancel"]) + combine(HOOKS, TASKS, ["nothing"], ["ignored cancel"]))
 with jobs.outage(combine(HOOKS, TASKS, ["nothing"], ["outage", "ignored outage"]) if since("0.3.0") else []):
     spooled = since("0.3.0") and clients.spool(PRODUCER)
@@ -85,3 +85,4 @@ if since("0.5.0"):
     del os.environ["DJANGO_SETTINGS_MODULE"]  # these workers start faster without Django
     report_two_clients(node)
     report_traces(node)
+    print(output(sys.executable, HERE / "embedded.py"), end="")

@@ -8,7 +8,7 @@ from asgiref.sync import sync_to_async
 from django.db import connection, transaction
 from kathikon import Discard, Invalid, Retry, Snooze, Stopped, current, task
 
-STOPS = "cancel", "outage", "shutdown", "time limit"
+STOPS = "cancel", "lost lease", "outage", "shutdown", "time limit"
 POLLS, POLL_SECONDS = 6000, 0.2
 
 
@@ -88,11 +88,6 @@ def handle(name, hook, work, event):
             return wait_for_stop(job, name, work, event) if event.endswith(STOPS) else end(event)
 
 
-@task("limited", time_limit=5)
-def handle_with_limit(**combination):
-    return handle(**combination)
-
-
 @task("async")
 async def handle_async(name, hook, work, event):
     job, is_first, do_async = current(), note(name, "run"), sync_to_async(do)
@@ -106,6 +101,11 @@ async def handle_async(name, hook, work, event):
     if is_first:
         return await wait_for_stop_async(job, name, work, event) if event.endswith(STOPS) else end(event)
 
+
+task("process", process=True)(handle.function)
+task("limited process", process=True, time_limit=5)(handle.function)
+task("limited def", time_limit=5)(handle.function)
+task("limited async", time_limit=5)(handle_async.function)
 
 queries = {"def": [], "async": []}  # the sqlite3 connection of each query
 

@@ -1,13 +1,6 @@
 # frozen_string_literal: true
 
-# A job in the style of the job-iteration gem, which Debian does not package. The first worker that loads this file enqueues the job.
-require "active_job"
-require "kathikon"
-require "kathikon/active_job"
-
-ActiveJob::Base.queue_adapter = :kathikon
-ActiveJob::Base.logger = Logger.new(nil)
-
+# Imitates the job-iteration gem, which Debian does not package.
 module JobIteration
   # The gem never interrupts the jobs of a queue adapter that is not registered here.
   module InterruptionAdapters
@@ -18,24 +11,21 @@ module JobIteration
   end
 end
 
-# Charges for two pages. The first worker shuts down during the first page, and has no time for the second.
-class IterationJob < ActiveJob::Base
-  FIRST_WORKER = !File.exist?("iteration.id")
-  queue_as :iteration
-
+# Handles two pages, and meets its event after the first. A worker that is shutting down has no time for the second page.
+class IterationJob < RetryOnJob
   def serialize = super.merge("cursor_position" => @cursor)
   def deserialize(data) = super.tap { @cursor = data["cursor_position"] }
-  def note(effect) = File.write("effects/#{arguments.first}", "#{effect}\n", mode: "a")
+  def interrupt? = JobIteration::InterruptionAdapters.interrupt?
 
   def perform(_)
-    note("charge1") unless @cursor
-    @cursor = 1
-    return note("charge2") unless FIRST_WORKER
-    6000.times { Kathikon.current.stopping? ? break : sleep(0.2) }
-    return retry_job if JobIteration::InterruptionAdapters.interrupt?
-    note("overrun")
-    sleep(1200)
+    combination.meet_event if !@cursor && combination.do_work(@cursor = 1)
+    return retry_job.then { nil } if interrupt?
+    combination.note("overrun").then { sleep(1200) } if combination.event == "shutdown" && Kathikon.current.stopping?
+    combination.do_work(2)
   end
 end
 
-File.write("iteration.id", IterationJob.perform_later(ENV.fetch("COMBINATION")).provider_job_id) if IterationJob::FIRST_WORKER
+# Asks the queue adapter instead, as ActiveJob::Continuable does from Rails 8.1 on.
+class ContinuationJob < IterationJob
+  def interrupt? = self.class.queue_adapter.stopping?
+end

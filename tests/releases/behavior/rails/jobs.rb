@@ -12,6 +12,8 @@ ActiveJob::Base.logger = Logger.new(nil)
 class PlainJob < ActiveJob::Base
   def perform(_) = combination.run
   def combination = Combination.new(**arguments.first.except("page"))
+  def run_again = combination.event == "retry_on" ? raise(IOError) : retry_job.then { nil }
+  def kathikon_options = { "time limit" => { time_limit: 5, max_attempts: 1 }, "lost lease" => { max_attempts: 1 } }.fetch(combination.event, {})
 end
 
 class RetryOnJob < PlainJob
@@ -58,8 +60,7 @@ class CursorJob < PlainJob
     raise "a temporary failure" if combination.event == "fail on each page" && combination.note("try#{page}")
     combination.do_work(page)
     return if (self.page += 1) > 3
-    combination.event == "retry_on" ? raise(IOError) : retry_job
-    nil
+    run_again
   end
 end
 
@@ -91,3 +92,6 @@ end
 class QueryJob < PlainJob
   def perform(_) = combination.note(Invoice.connection.object_id.to_s)
 end
+
+require_relative "iteration"
+require_relative "unmarked_steps"

@@ -1,46 +1,15 @@
 """The combinations for Active Job. The jobs share their work and their hooks with the subject ruby."""
-import io
 import os
-import re
 import sys
-from contextlib import redirect_stdout
 from pathlib import Path
 
-from database_driver.jobs import Case, Jobs, combine, wait_for_effect
-from processes import Node, start, stop, until
+from database_driver.active_jobs import ActiveJobs
+from database_driver.jobs import Case, combine
+from processes import Node, start, stop
 from version import CLIENT, since
 
 HERE = Path(__file__).parent
 HOOKS, RUBY = ["no hook", "transaction"], "/usr/bin/ruby"
-
-
-class ActiveJobs(Jobs):
-    def enqueue(self, case):
-        call = {"job": case.task, "queue": case.queue(), "arguments": case.arguments()}
-        return self.node.finished(self.node.enqueue("perform_later", call, queue="plain"))["result"].replace("-", "")
-
-    def report(self) -> None:
-        """Omits the number of jobs where KATHIKON_COMPAT restores a job's effects, because the setting does not create successors."""
-        with redirect_stdout(io.StringIO()) as output:
-            super().report()
-        print(re.sub(r"(?m)^(transaction, .*, retry_on: \w+) jobs=\d+", r"\1", output.getvalue()), end="")
-
-
-def report_iteration(node: Node) -> None:
-    """Replaces a worker as a deployment does, which kills the worker if its job continues after SIGTERM."""
-    case = Case("no hook", "IterationJob", "charge", "shutdown")
-    command = RUBY, CLIENT / "ruby/exe/kathikon-ruby", "--queue", "iteration", "--concurrency", "1", "--grace", "1200", HERE / "iteration.rb"
-    node.call("PATCH", "/v1/queues/iteration", {"backoff": "fixed", "backoff_base_ms": 1, "backoff_cap_ms": 1, "lease_ms": 120_000})
-    first = start(*command, COMBINATION=str(case))
-    wait_for_effect([case], "charge1")
-    first.terminate()
-    until("the shutdown", lambda: first.poll() is not None or "overrun" in case.effects())
-    first.kill()
-    second = start(*command)
-    job = node.finished(Path("iteration.id").read_text())
-    stop(second)
-    print(f"{case}: {job['state']} attempts={job['attempts']};", *case.effects())
-
 
 if not since("0.3.0"):
     sys.exit()
@@ -64,14 +33,16 @@ jobs.run(combine(HOOKS, ["PollingJob"], ["row", "charge step"], ["retry_job"]))
 jobs.run(combine(HOOKS, ["CursorJob", "ArgumentsJob"], ["row", "charge step"], ["retry_job", "retry_on"]))
 jobs.run(combine(["no hook"], ["CursorJob", "ArgumentsJob"], ["external step", "module step"], ["retry_job", "retry_on"]))
 jobs.run(combine(HOOKS, ["CursorJob"], ["row"], ["fail on each page"]))
+if since("0.6.0"):  # this release froze the rules for steps
+    jobs.run(combine(["no hook"], ["DefaultOptionJob"], ["charge step", "module step"], ["fail"]))
+    jobs.run(combine(["no hook"], ["LastPageJob", "FallbackChannelJob", "DatabaseRequestIdJob"], ["charge step"], ["retry_job", "retry_on"]))
 
 if os.environ.get("KATHIKON_COMPAT") != "0.5":
     jobs.cancel(combine(HOOKS, ["RetryOnJob"], ["nothing", "charge step"], ["cancel"]))
 if not os.environ.get("KATHIKON_COMPAT"):
-    with jobs.outage(combine(HOOKS, ["RetryOnJob"], ["nothing"], ["outage", "ignored outage"])):
+    with jobs.outage(combine(HOOKS, ["RetryOnJob"], ["nothing"], ["outage", "ignored outage"]) +
+                     combine(["no hook"], ["IterationJob"], ["charge"], ["outage"])):
         pass
     jobs.begin(combine(["no hook"], ["RetryOnJob"], ["charge step"], ["shutdown"]))
 stop(*workers)
 jobs.report()
-if since("0.5.0") and not os.environ.get("KATHIKON_COMPAT"):
-    report_iteration(node)

@@ -14,12 +14,20 @@ Combination = Struct.new(:name, :hook, :work, :event, keyword_init: true) do
     File.read("effects/#{name}").split.count(effect) == 1
   end
 
-  def waits? = event.end_with?("cancel", "outage", "shutdown", "time limit")
+  def waits? = event.end_with?("cancel", "lost lease", "outage", "shutdown", "time limit")
 
   def run
     is_first = note("run")
     do_work
     (waits? ? wait_for_stop : finish) if is_first
+  end
+
+  # Lets the event happen without calling `check`, for a job whose framework decides when to stop.
+  def meet_event
+    return finish unless waits?
+    note("wait")
+    6000.times { job.stopping? ? break : sleep(0.2) }
+    note(job.stop_reason || "shutdown")
   end
 
   def do_work(page = nil)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from database_driver import clients
 from database_driver.jobs import Jobs, combine
-from processes import Node, start, stop
+from processes import Node, output, start, stop
 from version import CLIENT, since
 
 HERE = Path(__file__).parent
@@ -29,7 +29,7 @@ jobs.run(combine(["own transaction", "swallowing hook", "retrying hook"], TASKS,
 jobs.run(combine(["failing commit"], TASKS, ["row", "charge step", "row step", "external step"], ["success"]))
 jobs.run(combine(["no hook"], ["process"], ["nothing", "charge step"], ["fail", "snooze"]))
 
-jobs.begin(combine(["transaction"], ["limited"], ["nothing"], ["time limit", "ignored time limit"]))
+jobs.begin(combine(["transaction"], ["thread"], ["nothing"], ["time limit", "ignored time limit"]))
 jobs.cancel(combine(HOOKS, TASKS, ["nothing", "charge step"], ["cancel"]) + combine(HOOKS, TASKS, ["nothing"], ["ignored cancel"]))
 if os.environ.get("KATHIKON_COMPAT"):  # the remaining combinations have no conflict
     stop(*workers)
@@ -48,3 +48,4 @@ if spooled:
     clients.report(node, "spool", spooled)
 if since("0.5.0"):
     clients.two_clusters(node, [RUBY, "--disable-gems", HERE / "two_clusters.rb"])
+    print(output(RUBY, "--disable-gems", HERE / "embedded.rb"), end="")

@@ -16,7 +16,7 @@ end
 # Runs a combination with a time limit.
 class Limited
   include Kathikon::Task
-  task "limited", time_limit: 5
+  task "limited thread", time_limit: 5
 
   def perform(**arguments) = Combination.new(**arguments).run
 end
@@ -25,6 +25,14 @@ end
 class InProcess
   include Kathikon::Task
   task "process", process: true
+
+  def perform(**arguments) = Combination.new(**arguments).run
+end
+
+# Runs a combination in a child process with a time limit.
+class LimitedProcess
+  include Kathikon::Task
+  task "limited process", process: true, time_limit: 5
 
   def perform(**arguments) = Combination.new(**arguments).run
 end
