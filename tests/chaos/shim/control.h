@@ -27,6 +27,7 @@ struct shim_control {
     _Atomic uint32_t loaded;    /* not 0: a node has the library */
     _Atomic uint32_t sync_lies; /* not 0: a sync does nothing and says that it did */
     _Atomic uint32_t holes;     /* The number of holes that the node has punched. */
+    _Atomic uint32_t disk_mb_per_s; /* If not 0, the bandwidth of each node's disk (bandwidth.h). */
 };
 
 enum diary_kind {

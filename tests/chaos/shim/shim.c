@@ -19,6 +19,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/chaos/shim/bandwidth.h"
 #include "tests/chaos/shim/control.h"
 
 #define OPEN_MAX       65536u /* changes that are not synced */
@@ -264,11 +265,12 @@ ssize_t pwritev(int fd, const struct iovec *pieces, int count, off_t offset)
     if (shim.control == NULL) return shim.pwritev(fd, pieces, count, offset);
     stall(atomic_load(&shim.control->write_us));
     if (fails(atomic_load(&shim.control->write_failure))) return -1;
-    if (shim.diary < 0) return shim.pwritev(fd, pieces, count, offset);
     size_t size = 0;
     for (int i = 0; i < count; i++) {
         size += pieces[i].iov_len;
     }
+    if (atomic_load(&shim.control->disk_mb_per_s) != 0) bandwidth_write(fd, size);
+    if (shim.diary < 0) return shim.pwritev(fd, pieces, count, offset);
     (void)pthread_mutex_lock(&shim.lock);
     diary_keep(fd, DIARY_WRITE, offset, size);
     ssize_t done = shim.pwritev(fd, pieces, count, offset);
@@ -293,6 +295,7 @@ static int sync_with(sync_function *function, int fd)
     uint64_t until = shim.number; /* what is written from now on is not covered */
     (void)pthread_mutex_unlock(&shim.lock);
     stall(atomic_load(&shim.control->sync_us));
+    stall(bandwidth_sync_us(fd, atomic_load(&shim.control->disk_mb_per_s)));
     if (fails(atomic_load(&shim.control->sync_failure))) return -1;
     if (shim.diary < 0) return function(fd);
     if (atomic_load(&shim.control->sync_lies) != 0) return 0;

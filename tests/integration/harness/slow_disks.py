@@ -1,0 +1,23 @@
+"""Limits the bandwidth of the nodes' disks, through tests/chaos/shim.so."""
+import struct
+from pathlib import Path
+
+from harness import BUILD, Cluster
+
+_MB_PER_S_OFFSET = 48  # Of disk_mb_per_s in struct shim_control, in tests/chaos/shim/control.h.
+
+
+def preload(nodes: Cluster) -> None:
+    """Prepares a cluster that has not started yet."""
+    shim, control = nodes.directory / "shim.so", nodes.directory / "control"
+    shim.symlink_to(BUILD / "tests/chaos/shim.so")  # LD_PRELOAD cannot contain a space, but the build's path can.
+    control.write_bytes(bytes(4096))
+    for node in nodes:
+        node.environment.update(LD_PRELOAD=shim, KTH_CHAOS_SHIM=control)
+
+
+def limit(directory: Path, mb_per_s: int) -> None:
+    """Sets the bandwidth of each node of the cluster in `directory`. 0 removes the limit."""
+    with open(directory / "control", "r+b") as control:
+        control.seek(_MB_PER_S_OFFSET)
+        control.write(struct.pack("I", mb_per_s))
