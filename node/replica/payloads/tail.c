@@ -4,6 +4,8 @@
 #include "raft_fsm/base/assert.h"
 
 #define RETRY_MS 1000u /* Retry interval while the disk is full. */
+/* A write starts once this much is unwritten, because a larger one would delay the log's syncs. */
+#define WRITE_BYTES (1024u * 1024)
 
 static void drop_blocks(struct tail *tail, size_t count)
 {
@@ -150,7 +152,7 @@ void tail_write(struct replica *r)
 {
     struct tail *tail = &r->payloads.tail;
     uint64_t unwritten = tail->end - tail->durable;
-    bool is_due = r->snapshot_task.is_waiting || tail->is_full ||
+    bool is_due = r->snapshot_task.is_waiting || tail->is_full || unwritten >= WRITE_BYTES ||
                   unwritten >= r->options.payloads.tail_bytes / 4;
     if (tail->busy || unwritten == 0 || !is_due || r->phase != PHASE_RUNNING) return;
     if (r->now.mono_ms < tail->retry_ms) return;

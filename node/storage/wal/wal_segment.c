@@ -7,7 +7,7 @@
 #define ZEROS_PIECES 16u
 /* The file is synced each time this many zeros have been written. Syncing a whole segment at once
  * would delay the log's small syncs. */
-#define ZEROS_SYNC_BYTES (4u * 1024 * 1024)
+#define ZEROS_SYNC_BYTES (2u * 1024 * 1024)
 
 #define FIRST_SEGMENTS  2u /* A new log has an active segment and a spare. */
 #define FILL_STEP_BYTES (1024u * 1024)
