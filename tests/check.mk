@@ -108,7 +108,7 @@ LONG_SCRIPTS := $(call scripts,workers dashboard client_ruby runbooks released_r
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
-SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor operate), \
+SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor operate overload_order), \
   $(sort $(wildcard tests/integration/*/test_*.sh)))
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
@@ -125,7 +125,7 @@ ifeq ($(RELEASES),)
 else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
-    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor operate)
+    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor operate overload_order)
 endif
 REPETITIONS := $(call scripts,relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
 ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all)
@@ -177,6 +177,7 @@ $(B)/logs/tests/integration/sqs/test_sqs_delivery.sh.log: $(call texts,tests/int
 $(B)/logs/tests/integration/sandbox/test_sandbox_faults.sh.log: $(call texts,client tests/integration/harness)
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
+$(call passed,tests/integration/compat/test_overload_order.sh): $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := $(if $(filter release,$(VARIANT)),5,2)
 
 ifeq ($(VARIANT),release)

@@ -65,6 +65,8 @@ export const rules = {
   KathikonLeasesExpire: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 10 * MINUTE, find: leases_expire},
   KathikonManyElections: {limit: 3, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) => grown("term").by > limit &&
     {words: `The leader has changed ${count(grown("term").by)} times in 15 min. Check for slow disks or packet loss.`}},
+  KathikonOverloaded: {for_ms: 5 * MINUTE, limit: 0, find: ({metrics}, {limit}) => one(metrics, "admission_held_bytes") > limit &&
+    {words: "Large requests arrive faster than the cluster can store them. Run fewer bulk producers, or use faster disks and links."}},
   KathikonSlowDisk: {for_ms: 10 * MINUTE, limit: 0.1, within_ms: 5 * MINUTE, find: slow_disk},
   KathikonNodeSpins: {for_ms: 5 * MINUTE, limit: 1000, within_ms: 5 * MINUTE, find: (facts, {limit}, grown) =>
     grown("idle_turns_total").by > limit * grown("idle_turns_total").in_ms / 1000 &&

@@ -234,6 +234,13 @@ groups:
         annotations:
           summary: "The HTTP port of {{ $labels.instance }} has reached its limit on {{ $labels.limit }}"
           description: "The node logs the remedy with event=http_limit. See docs/reference/http.md."
+      - alert: KathikonOverloaded
+        expr: kathikon_admission_held_bytes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is holding back large requests, because they arrive faster than the cluster can store them"
+          description: "Run fewer bulk producers, or use faster disks and links. See docs/operations/monitoring.md."
       - alert: KathikonSlowDisk
         expr: histogram_quantile(0.99, sum by (kathikon_cluster, instance, le) (rate(kathikon_log_write_seconds_bucket[5m]))) > 0.1
         for: 10m

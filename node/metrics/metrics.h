@@ -100,6 +100,10 @@
       "Unix time when the CA of this node's certificate expires, or 0 without TLS.")               \
     X(FORWARDS, "client_requests_forwarded", "gauge",                                              \
       "In-flight requests that this node has forwarded to the leader.")                            \
+    X(HELD_BYTES, "admission_held_bytes", "gauge",                                                 \
+      "Size of the large commands that this node holds back because of overload.")                 \
+    X(WINDOW_BYTES, "admission_window_bytes", "gauge",                                             \
+      "Current limit for this node's large commands in flight. One may always be in flight.")      \
     X(HTTP_CONNECTIONS, "http_connections", "gauge", "Open HTTP connections.")                     \
     X(HTTP_CONNECTIONS_MAX, "http_connections_max", "gauge", "Limit for open HTTP connections.")   \
     X(HTTP_HANDSHAKES, "http_handshakes_waiting", "gauge",                                         \

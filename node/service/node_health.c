@@ -167,6 +167,8 @@ static void collect_server(uint64_t *numbers, const struct server *server)
     numbers[METRIC_REQUESTS] = stats.requests;
     numbers[METRIC_REFUSED] = stats.refused;
     numbers[METRIC_FORWARDS] = stats.forwards;
+    numbers[METRIC_HELD_BYTES] = stats.held_bytes;
+    numbers[METRIC_WINDOW_BYTES] = stats.window_bytes;
     numbers[METRIC_LOGINS_REFUSED] = stats.logins_refused;
 }
 

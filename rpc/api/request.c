@@ -204,6 +204,13 @@ void api_note_progress(struct api_request *request, const struct call *call)
     request->deadline_ms = os_now_ms() + request->sequence.timeout_ms;
 }
 
+void api_keep_order(struct api_request *request, struct call *call)
+{
+    /* The calls before the first large one are never held, so they cannot be overtaken. */
+    if (call->command.size >= FRAME_LARGE_BYTES) request->has_large_call = true;
+    call->keeps_order = request->has_large_call;
+}
+
 bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,
                        void (*done)(struct call *call))
 {
@@ -211,6 +218,7 @@ bool api_call_parallel(struct api_request *request, struct node_call *upstream, 
     upstream->call.done = done;
     upstream->call.from = request->client;
     upstream->call.deadline_ms = request->deadline_ms;
+    api_keep_order(request, &upstream->call);
     return node_conn_submit(&request->api_client->node_conn, upstream, false);
 }
 

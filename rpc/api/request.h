@@ -64,6 +64,7 @@ struct api_request {
 
     struct node_call upstream;
     struct call_sequence sequence; /* For a handler that sends several commands. */
+    bool has_large_call;           /* See api_keep_order(). */
     void (*then)(struct api_request *request);
     /* For a long poll: encodes the query again for each attempt, with the remaining wait time. */
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);
@@ -118,6 +119,9 @@ void api_note_progress(struct api_request *request, const struct call *call);
  * parallel with request->upstream. Returns false if the call could not be sent. */
 bool api_call_parallel(struct api_request *request, struct node_call *upstream, void *owner,
                        void (*done)(struct call *call));
+
+/* Keeps the encoded @call in order with the other calls that @request pipelines. */
+void api_keep_order(struct api_request *request, struct call *call);
 
 /* Works like api_call(), for a long poll, which the node may hold for up to @wait_ms. Extends the
  * request's deadline by @wait_ms, and stores @encode as request->encode. If the HTTP port starts

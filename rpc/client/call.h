@@ -43,8 +43,9 @@ struct call {
     /* If nonzero, each new part of the response resets the deadline to this many milliseconds from
      * now. */
     uint32_t stall_ms;
-    bool any_node; /* The call does not need the leader. */
-    bool stale;    /* The node responds from its local state. Implies any_node. */
+    bool any_node;    /* The call does not need the leader. */
+    bool stale;       /* The node responds from its local state. Implies any_node. */
+    bool keeps_order; /* See is_shared in call_engine.h. */
     /* Send the command in the newest version that the cluster supports, so that the result has
      * details such as the stored ids of an enqueue or the group of a job. For an older cluster, the
      * engine lowers the version as far as command_lower_version() allows, which may drop traces. */

@@ -132,6 +132,7 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
         .deadline_ms = left < UINT32_MAX ? (uint32_t)left : UINT32_MAX,
         .payload = buffer_slice(&call->command),
     };
+    if (calls->is_shared && !call->keeps_order) frame.flags |= FRAME_FLAG_UNORDERED;
     if (call->from != NULL && (calls->always_send_from || command_is_audited(call->type))) {
         protocol_on_behalf_of(&calls->dial.protocol, call->from);
     }

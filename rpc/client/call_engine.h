@@ -60,6 +60,9 @@ struct call_engine {
     bool fresh;                  /* A call was submitted since the last step. */
     /* Send call->from with every call, not only with commands that go into the audit log. */
     bool always_send_from;
+    /* The calls come from unrelated clients, so only those with `keeps_order` need to stay in order.
+     * Nodes before 0.7 reject the others. */
+    bool is_shared;
     bool draining; /* The connection is draining and takes no new calls. */
     uint64_t drain_until_ms;
     /* Until this time, calls with `wants_details` are sent in at most version_max, because the

@@ -64,6 +64,11 @@ struct connection {
     struct deadline stall;
     uint64_t stall_sent_bytes;
     size_t memory; /* This connection's share of server->memory. */
+    struct {
+        struct gate_flow ordered;
+        struct gate_flow light; /* These two are for commands with FRAME_FLAG_UNORDERED. */
+        struct gate_flow heavy;
+    } flows;
 };
 
 /* Queues a frame, which is written at the end of the event-loop iteration. */

@@ -302,6 +302,9 @@ static struct connection *connection_new(struct server *server, bool counted)
     ring_init(&connection->dirty);
     ring_init(&connection->resumed);
     ring_init(&connection->requests);
+    gate_flow_init(&connection->flows.ordered);
+    gate_flow_init(&connection->flows.light);
+    gate_flow_init(&connection->flows.heavy);
     deadline_init(&connection->clock, on_clock);
     deadline_init(&connection->stall, on_stall);
     ring_add(&server->connections, &connection->link);

@@ -90,7 +90,6 @@ bool forward_park(struct forward *forward, struct request *request, struct slice
     if (copy == NULL) return false;
     memcpy(copy, bytes.data, bytes.size);
     request->parked_until_ms = wait_until_ms(forward);
-    request->spoken_for = request->connection->spoken_for;
     park(forward, request, copy, bytes.size);
     return true;
 }
@@ -105,6 +104,8 @@ static void route_parked(struct forward *forward, struct request *request)
     KTH_ASSERT(status == KTH_OK); /* The same bytes were decoded on arrival. */
     request_attribute(request->connection, &request->spoken_for);
     if (until_ms <= now_ms(forward)) {
+        forward->has_given_up = true;
+        server_wake(forward->server);
         request_fail(request, KTH_ERR_UNAVAILABLE, NULL);
     } else if (!request_route(request, &command)) {
         park(forward, request, bytes, size);
@@ -305,6 +306,9 @@ static bool forward_send(struct forward *forward, struct request *request,
         }
         if (forward_link_has_capacity(link)) {
             if (service->ops->on_forward != NULL) service->ops->on_forward(service, call);
+            if (leader.level < FRAME_UNORDERED_LEVEL) {
+                request->flags &= (uint16_t)~FRAME_FLAG_UNORDERED;
+            }
             return forward_link_send(link, request, call->command->bytes);
         }
         if (link->state < LINK_READY) connecting = true;

@@ -5,10 +5,11 @@
 
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
+#include "rpc/server/admission.h"
 #include "rpc/server/handshake.h"
 #include "rpc/server/server_internal.h"
 
-#define FLAGS_KNOWN (FRAME_FLAG_FORWARDED | FRAME_FLAG_STALE)
+#define FLAGS_KNOWN (FRAME_FLAG_FORWARDED | FRAME_FLAG_STALE | FRAME_FLAG_UNORDERED)
 
 /* ---- Requests ---- */
 
@@ -82,10 +83,7 @@ static void start_request(struct connection *connection, const struct frame *fra
     request->type = command->type;
     request->flags = frame->flags;
     request->blocks = wait_ms > 0;
-    if (request_route(request, command)) return;
-    if (!forward_park(&server->forward, request, frame->payload)) {
-        request_fail(request, KTH_ERR_NOMEM, NULL);
-    }
+    admission_enter(request, command);
 }
 
 /* Returns true if this node responds directly from memory. A backup request always waits for the

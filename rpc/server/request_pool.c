@@ -50,12 +50,21 @@ static void pool_put(struct request_pool *pool, struct request *request)
     pool->free_count++;
 }
 
+void request_leave_gate(struct request *request, enum gate_outcome outcome)
+{
+    if (request->ticket.state == GATE_OUTSIDE) return;
+    struct server *server = server_of(request);
+    gate_leave(&server->gate, &request->ticket, outcome, uv_now(server->options.loop));
+    if (gate_first(&server->gate) != NULL) server_wake(server);
+}
+
 void request_release(struct request *request)
 {
     KTH_ASSERT(request->state == REQUEST_NEW);
     KTH_ASSERT(request->bytes == NULL);
     struct connection *connection = request->connection;
     struct server *server = connection->server;
+    request_leave_gate(request, GATE_FAILED);
     deadline_cancel(&request->deadline);
     id_table_remove(&connection->by_id, &request->by_id);
     ring_remove(&request->link);
@@ -74,8 +83,10 @@ void request_recall(struct request *request)
         server->options.service->ops->cancel(server->options.service, &request->service);
         break;
     case REQUEST_PARKED:
+    case REQUEST_HELD:
     case REQUEST_FORWARDED: request->recall(request); break;
     case REQUEST_FREE: KTH_ASSERT(request->state != REQUEST_FREE); break;
     }
+    request_leave_gate(request, GATE_ABANDONED);
     request->state = REQUEST_NEW;
 }

@@ -22,7 +22,8 @@ static void on_answer(struct service_request *service, enum kth_status status, s
 static void on_deadline(struct deadline *deadline)
 {
     struct request *request = RING_OWNER(deadline, struct request, deadline);
-    bool may_have_happened = request->state != REQUEST_PARKED && request_has_effect(request);
+    bool was_sent = request->state != REQUEST_PARKED && request->state != REQUEST_HELD;
+    bool may_have_happened = was_sent && request_has_effect(request);
     request_recall(request);
     if (may_have_happened) {
         request_fail(
@@ -42,6 +43,7 @@ struct request *request_new(struct connection *connection, uint64_t id, uint32_t
         .service = {.answer = on_answer},
         .connection = connection,
         .by_id = {.id = id},
+        .spoken_for = connection->spoken_for,
         .state = REQUEST_NEW,
     };
     if (!id_table_add(&connection->by_id, &request->by_id)) {
@@ -61,6 +63,7 @@ void request_respond(struct request *request, struct slice result)
 {
     struct connection *connection = request->connection;
     struct frame frame = {.request_id = request->by_id.id, .type = FRAME_RESULT, .payload = result};
+    request_leave_gate(request, GATE_ANSWERED);
     request_release(request);
     connection_send(connection, &frame);
     connection_settle(connection);

@@ -8,7 +8,8 @@
  *    NEW -> SERVICE    The local service has it and will call answer().
  *        -> PARKED     The leader is unknown or unreachable. The request's bytes were copied.
  *        -> FORWARDED  It was sent to the leader over a link.
- *    PARKED -> SERVICE, FORWARDED, PARKED */
+ *        -> HELD       It waits at the gate. The request's bytes were copied.
+ *    PARKED, HELD -> SERVICE, FORWARDED, PARKED */
 #ifndef KTH_RPC_SERVER_REQUESTS_H
 #define KTH_RPC_SERVER_REQUESTS_H
 
@@ -18,6 +19,7 @@
 
 #include "rpc/net/deadline.h"
 #include "rpc/net/ring.h"
+#include "rpc/server/gate.h"
 #include "rpc/server/id_table.h"
 #include "rpc/service.h"
 #include "rpc/wire/frame.h"
@@ -32,6 +34,7 @@ enum request_state {
     REQUEST_SERVICE,
     REQUEST_PARKED,
     REQUEST_FORWARDED,
+    REQUEST_HELD,
 };
 
 /* The client address that a connection has sent in a ping. A connection from the HTTP server or
@@ -52,14 +55,15 @@ struct request {
     struct forward_link *via; /* The link, while FORWARDED. */
     struct deadline deadline; /* The request fails when this expires. */
     uint64_t parked_until_ms; /* While PARKED: event-loop time at which it fails. */
-    uint8_t *bytes;           /* While PARKED: the encoded command or query. */
+    uint8_t *bytes;           /* While PARKED or HELD: the encoded command or query. */
     size_t byte_count;
-    struct spoken_for spoken_for; /* While PARKED: the request's client. */
+    struct spoken_for spoken_for; /* The request's client. */
     uint16_t type;                /* enum command_type */
     uint16_t flags;               /* Flags of the request frame. */
     bool blocks;                  /* A claim that may wait for jobs. */
     enum request_state state;
-    /* Takes a PARKED or FORWARDED request back from the parked list or the forwarding link. */
+    struct gate_ticket ticket;
+    /* Takes a PARKED, HELD or FORWARDED request back from the component that has it. */
     void (*recall)(struct request *request);
 };
 
@@ -79,6 +83,9 @@ struct request *request_pool_get(struct request_pool *pool);
  * because a failed send closes the connection and drops all requests that are still linked. */
 void request_release(struct request *request);
 
+/* Gives up the request's place at the gate, if it has one. */
+void request_leave_gate(struct request *request, enum gate_outcome outcome);
+
 /* Creates an outstanding request of @connection in the NEW state. No other request of the
  * connection may have @id. Returns NULL if allocation fails. */
 struct request *request_new(struct connection *connection, uint64_t id, uint32_t deadline_ms);
@@ -95,8 +102,8 @@ void request_fail_as(struct request *request, const struct wire_error *error);
 /* Takes a request back with request_recall(), and ends it without a response. */
 void request_drop(struct request *request);
 
-/* Takes a request back from the service, the parked list or its link, and returns it to the NEW
- * state so that it can be completed. */
+/* Takes a request back from the component that has it, and returns it to the NEW state
+ * so that it can be completed. */
 void request_recall(struct request *request);
 
 /* Tells the service which client sent the request that @connection passes to it next. */

@@ -5,6 +5,7 @@
 
 #include "raft_fsm/base/assert.h"
 #include "rpc/net/address.h"
+#include "rpc/server/admission.h"
 #include "rpc/server/connection_reader.h"
 #include "rpc/server/handshake.h"
 #include "rpc/server/server_internal.h"
@@ -27,6 +28,7 @@ static void on_base_closed(struct server *server)
     void (*stopped)(void *context) = server->stopped;
     void *context = server->stopped_context;
     request_pool_release(&server->pool);
+    gate_release(&server->gate);
     free(server);
     stopped(context);
 }
@@ -59,6 +61,7 @@ static void close_base(struct server *server)
     if (server->closing_base) return;
     server->closing_base = true;
     deadline_cancel(&server->later);
+    deadline_cancel(&server->gate_opens);
     server->handles = 4;
     uv_close((uv_handle_t *)&server->prepare, on_handle_closed);
     uv_close((uv_handle_t *)&server->idle, on_handle_closed);
@@ -93,6 +96,7 @@ static void on_idle(uv_idle_t *idle)
         forward_leader_changed(&server->forward);
         forward_pump(&server->forward);
     }
+    admission_pump(server);
     ring_init(&now);
     ring_move(&now, &server->resumed);
     while (!ring_is_empty(&now)) {
@@ -127,6 +131,11 @@ static void evict_if_needed(struct server *server)
 static void on_later(struct deadline *deadline)
 {
     (void)deadline; /* This deadline only wakes the event loop. */
+}
+
+static void on_gate_opens(struct deadline *deadline)
+{
+    server_wake(RING_OWNER(deadline, struct server, gate_opens));
 }
 
 static void resume_readers(struct server *server)
@@ -233,6 +242,8 @@ static void init(struct server *server, const struct server_options *options)
     ring_init(&server->readers);
     request_pool_init(&server->pool);
     forward_init(&server->forward, server);
+    gate_init(&server->gate);
+    deadline_init(&server->gate_opens, on_gate_opens);
     deadline_init(&server->grace, on_grace);
     deadline_init(&server->later, on_later);
     deadlines_init(&server->deadlines, loop, TICK_MS);
@@ -288,6 +299,8 @@ void server_stats(const struct server *server, struct server_stats *stats_out)
     *stats_out = server->stats;
     stats_out->connections_max = server->options.connections_max;
     stats_out->forwards = server->forward.sent_count;
+    stats_out->held_bytes = server->gate.waiting_bytes;
+    stats_out->window_bytes = server->gate.window;
     stats_out->forwarding_fails = forward_is_failing(&server->forward);
 }
 

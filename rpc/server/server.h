@@ -56,6 +56,8 @@ struct server_stats {
     uint64_t requests;
     uint64_t refused;
     uint64_t logins_refused;
+    uint64_t held_bytes; /* See gate.h. */
+    uint64_t window_bytes;
     bool forwarding_fails; /* See forward_is_failing(). */
 };
 

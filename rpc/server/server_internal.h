@@ -5,12 +5,13 @@
  * - server.c
  * - connection_reader.c
  * - handlers.c
+ * - admission.c
  * - forward.c
  * - forward_link.c
  * - requests.c, handshake.c
  * - connection.c
- * - request_pool.c, server_state.c
- * - id_table.c */
+ * - request_pool.c
+ * - gate.c, id_table.c, server_state.c */
 #ifndef KTH_RPC_SERVER_SERVER_INTERNAL_H
 #define KTH_RPC_SERVER_SERVER_INTERNAL_H
 
@@ -43,6 +44,8 @@ struct server {
     struct deadline later;   /* Wakes the event loop for the connections in `readers`. */
     struct request_pool pool;
     struct forward forward;
+    struct gate gate;
+    struct deadline gate_opens;
     bool leader_changed;
     struct ring login_retries; /* Failed logins that are waiting for their retry. */
     uint32_t login_retry_count;
@@ -50,7 +53,7 @@ struct server {
     uint64_t rights_index;
     uint32_t rejecting;      /* Connections that were accepted only to be rejected. */
     uint32_t request_count;  /* Outstanding requests of all connections. */
-    uint64_t memory;         /* Bytes in connection buffers and parked requests. */
+    uint64_t memory;         /* Bytes in connection buffers and in parked or held requests. */
     uint64_t evicted_ms;     /* Event-loop time of the last eviction check. */
     uint64_t quiet_until_ms; /* Until then, connections that exceed a limit are not logged. */
     struct server_stats stats;

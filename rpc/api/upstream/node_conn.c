@@ -62,6 +62,7 @@ static struct node_conn_channel *channel_open(struct node_conn *node_conn, bool 
     (void)snprintf(channel->calls.endpoints.nodes[0].host,
                    sizeof channel->calls.endpoints.nodes[0].host, "this node");
     call_engine_init(&channel->calls, "", CONNECT_MS);
+    channel->calls.is_shared = true;
     channel->calls.always_send_from = node_conn->always_send_from;
     channel->calls.sent_limit = 2 * NODE_CONN_LONG_POLLS_MAX;
     channel->calls.dial.program = channel->program;

@@ -70,6 +70,7 @@ RULES = (
     ("KathikonMessagesExpired q", *(f'kathikon_queue_expired_messages{{queue="q"}} {count}' for count in (0, 1))),
     ("KathikonLeasesExpire", "kathikon_leases_expired_total 30", "kathikon_leases_expired_total 31"),
     ("KathikonManyElections", "kathikon_term 3", "kathikon_term 4"),
+    ("KathikonOverloaded", "kathikon_admission_held_bytes 0", "kathikon_admission_held_bytes 4096"),
     ("KathikonSlowDisk", BUCKET % ("0.1", 99) + BUCKET % ("0.5", 100) + BUCKET % ("+Inf", 100),
      BUCKET % ("0.1", 98) + BUCKET % ("0.5", 100) + BUCKET % ("+Inf", 100)),
     ("KathikonNodeSpins", "kathikon_idle_turns_total 300000", "kathikon_idle_turns_total 300001"),

@@ -59,6 +59,8 @@ MINUTES = {
     "a follower briefly misses a voter": ("", {"voters_unavailable": (0, "0x6 1 1")}),
     "a removed node misses the voters": ("NodeNotReady", {"voters_unavailable": (0, 2), "ready": (1, 0)}),
     "stalled disk": ("DiskStalled", {"disk_wait_seconds": 9}),
+    "overload": ("Overloaded", {"admission_held_bytes": (0, 5000000)}),
+    "a burst of bulk enqueues": ("", {"admission_held_bytes": "0x7 5000000"}),
     "diverged": ("NodeDiverged StatesDiffer", {"diverged": (0, 1), "state_differs": 1}),
     "not compared": ("NotCompared", {"state_uncompared_seconds": 700}),
     "elections": ("ManyElections", {"term": "1+1x8"}),
