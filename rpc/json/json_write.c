@@ -1,6 +1,5 @@
 #include "rpc/json/json_write.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "raft_fsm/base/text.h"
@@ -90,7 +89,8 @@ static size_t skip_ordinary(struct slice text, size_t at)
  * *@size_out to the size of that character in bytes. */
 static const char *escape_of(struct slice text, bool plain, char room[8], size_t *size_out)
 {
-    static const char letters[] = "btn?fr";
+    static const char short_escapes[][3] = {"\\b", "\\t", "\\n", "", "\\f", "\\r"};
+    static const char hex_digits[] = "0123456789ABCDEF";
     uint8_t c = text.data[0];
     *size_out = text_utf8_char_size(text);
     if (*size_out == 0) {
@@ -99,15 +99,14 @@ static const char *escape_of(struct slice text, bool plain, char room[8], size_t
     }
     if (c == '"') return "\\\"";
     if (c == '\\') return "\\\\";
-    if (c >= '\b' && c <= '\r' && c != '\v') {
-        (void)snprintf(room, 8, "\\%c", letters[c - '\b']);
-    } else if (c < 0x20u || (!plain && (c == '<' || c == '>'))) {
-        (void)snprintf(room, 8, "\\u%04X", (unsigned)c);
-    } else if (!plain && c == 0xE2u && text.data[1] == 0x80u && (text.data[2] | 1u) == 0xA9u) {
-        (void)snprintf(room, 8, "\\u20%02X", text.data[2] - 0x80u);
-    } else {
-        return NULL;
+    if (c >= '\b' && c <= '\r' && c != '\v') return short_escapes[c - '\b'];
+    if (!plain && c == 0xE2u && text.data[1] == 0x80u && (text.data[2] | 1u) == 0xA9u) {
+        return text.data[2] == 0xA8u ? "\\u2028" : "\\u2029";
     }
+    if (c >= 0x20u && (plain || (c != '<' && c != '>'))) return NULL;
+    memcpy(room, "\\u0000", sizeof("\\u0000"));
+    room[4] = hex_digits[c >> 4];
+    room[5] = hex_digits[c & 15u];
     return room;
 }
 
