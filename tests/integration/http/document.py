@@ -41,7 +41,7 @@ class Operation:
 
 class Document:
     def __init__(self, text):
-        root = yaml.safe_load(text)
+        root = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
         self.root = expand(root, root)
         self.operations = [Operation(method, path, item) for path, item in self.root["paths"].items()
                            for method in METHODS if method in item]
@@ -75,6 +75,15 @@ class Document:
             check_body(operation.bodies[kind]["schema"], kind, raw)
 
 
+def without_repetition(value):
+    """Returns a copy in which a long list keeps only one of the items that differ just in their ids and digits. Validation is slow."""
+    if isinstance(value, dict):
+        return {key: without_repetition(item) for key, item in value.items()}
+    if isinstance(value, list) and len(value) > 20:
+        return list({re.sub("[0-9a-f]{32}|[1-9][0-9]*", "1", json.dumps(item)): item for item in value}.values())
+    return value
+
+
 def check_body(schema, kind, raw):
     if schema is None:  # bytes
         return
@@ -85,6 +94,6 @@ def check_body(schema, kind, raw):
     else:
         values = [raw.decode()]
     validator = Validator(schema)
-    for value in values:
+    for value in map(without_repetition, without_repetition(values)):
         error = jsonschema.exceptions.best_match(validator.iter_errors(value))
         assert error is None, f"{list(error.absolute_path)}: {error.message}, in {value}"
