@@ -104,7 +104,7 @@ func main() {
 	must(client.EnqueueMany(ctx, []kathikon.NewJob{{Task: "line", Args: 1, Options: line}, {Task: "line", Args: 2, Options: line}}))
 }
 GO
-  export HOME=$scratch GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
+  export HOME=$scratch GOPROXY=off GOFLAGS=-trimpath GOTOOLCHAIN=local GOWORK=off
   go mod init spool && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$root/client/go" && go run main.go "$1"
 )
 

@@ -53,6 +53,7 @@ pages() {
   local files
   files=$(find "$package")
   export MIX_BUILD_PATH=$scratch/shop/_build/shared
+  export ERL_COMPILER_OPTIONS='[no_ssa_opt]' # This saves CPU time. The other parts run the optimized package.
   start_node node
   cd "$scratch" && mix new shop && cd shop || return 1
   blocks "$package/README.md" .

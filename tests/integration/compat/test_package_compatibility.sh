@@ -57,7 +57,7 @@ run_ruby() {
 }
 
 use_go() {
-  export HOME=$scratch GOPROXY=off GOFLAGS='' GOTOOLCHAIN=local GOWORK=off
+  export HOME=$scratch GOPROXY=off GOFLAGS=-trimpath GOTOOLCHAIN=local GOWORK=off
   # Programs import the package by its full path since 0.4.0. The collision program uses the short path, which every release has.
   local module=kathikon.example/kathikon.git/client/go
   grep -qF "$module" ./*.go || module=kathikon
@@ -66,15 +66,13 @@ use_go() {
     go mod edit -require="$module@v0.0.0" -replace="$module=$1"
 }
 run_go() {
-  go test -vet=off -c -o program . && bounded ./program -test.v
+  go test -vet=off -ldflags=-w -c -o program . && bounded ./program -test.v
 }
 
 use_elixir() {
+  ERL_LIBS=$("$root/tests/support/compile-elixir" "$1") || return 1
   # The compiler's optimizations cost CPU time that other tests need.
-  export ERL_COMPILER_OPTIONS='[no_ssa_opt]'
-  export HOME=$scratch MIX_HOME=$scratch/mix MIX_BUILD_PATH=$scratch/compiled$1
-  [ -d "$MIX_BUILD_PATH" ] || (cd "$1" && mix compile --no-protocol-consolidation) || return 1
-  export ERL_LIBS=$MIX_BUILD_PATH/lib
+  export ERL_LIBS ERL_COMPILER_OPTIONS='[no_ssa_opt]' HOME=$scratch
   list_api=(elixir "$api/api.exs") collide=(elixir "$collision.exs")
 }
 run_elixir() {

@@ -78,10 +78,11 @@ quietly make -C "$scratch/elsewhere/kathikon-$version" -n all tests install
 quietly make -C "$scratch/elsewhere/kathikon-$version" build/release/tests/unit/raft_fsm/base/test_job_id.o
 passed 'the sources are complete, without git'
 
+speed_up_runtimes
 start_node node
 export KATHIKON_TIMEOUT=$((30 * factor))s
-quietly /usr/bin/python3 -m venv "$scratch/python"
-quietly "$scratch/python/bin/pip" install --no-index "$dist"/*.whl
+quietly /usr/bin/python3 -m venv --without-pip "$scratch/python"
+quietly /usr/bin/python3 -m pip --python "$scratch/python/bin/python" install --no-index "$dist"/*.whl
 cd "$scratch/elsewhere" || exit 1
 echo '{"type": "module"}' >package.json
 quietly npm install --offline --no-audit --no-fund "$dist"/*.tgz
@@ -120,7 +121,7 @@ func main() {
 	}
 }
 GO
-export GOPROXY=off GOTOOLCHAIN=local
+export GOFLAGS=-trimpath GOPROXY=off GOTOOLCHAIN=local
 quietly go mod init sums
 quietly go mod edit -require=kathikon@v0.0.0 -replace="kathikon=$PWD/kathikon-go-$version"
 quietly timeout $((60 * factor)) go run sum.go
@@ -138,7 +139,7 @@ defmodule Sums.MixProject do
   def project, do: [app: :sums, version: "1.0.0", deps: [{:kathikon, path: "../kathikon-elixir-$version"}]]
 end
 ELIXIR
-ERL_FLAGS='+sbwt none +sbwtdcpu none +sbwtdio none' quietly timeout $((120 * factor)) mix run -e '
+ERL_COMPILER_OPTIONS='[no_ssa_opt]' quietly timeout $((120 * factor)) mix run -e '
   {:ok, job} = Kathikon.insert(:add, %{a: 1, b: 2}, queue: :sums)
   {:ok, 3} = Kathikon.result(job)'
 passed 'the Elixir package enqueues a job and gets its result'

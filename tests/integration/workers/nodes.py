@@ -23,9 +23,10 @@ def environment(**more):
 
 async def within(seconds, condition):
     """What the condition gives once that is true, or its last value."""
-    until = time.monotonic() + seconds * FACTOR
+    until, pause = time.monotonic() + seconds * FACTOR, 0.1
     while not (value := await condition()) and time.monotonic() < until:
-        await asyncio.sleep(0.1)
+        await asyncio.sleep(pause)
+        pause = min(pause * 1.2, 0.1 * FACTOR)  # Long waits leave the processor to the programs under test.
     return value
 
 

@@ -36,17 +36,15 @@ def compile_c(path, program):
 def compile_go(path, program):
     """With the package of this tree, and no network."""
     cache = subprocess.check_output(ROOT / "tests/support/go-cache", text=True).strip()
-    env = environment(GOCACHE=cache, GOFLAGS="-mod=mod", GOPROXY="off", GOTOOLCHAIN="local", GOWORK="off")
+    env = environment(GOCACHE=cache, GOFLAGS="-mod=mod -trimpath", GOPROXY="off", GOTOOLCHAIN="local", GOWORK="off")
     subprocess.run(["go", "build", "-o", program, path], check=True, cwd=ROOT / "client/go", env=env)
 
 
 def compile_elixir(path, program):
     """The package and the handlers or the producer; the program is a script that starts them."""
-    build, module = program.parent / "elixir.build", {"producers": "Producer", "testers": "Tester"}.get(path.parent.name, "Handlers")
-    env = environment(MIX_BUILD_PATH=build, MIX_HOME=build, ERL_LIBS=build / "lib")
-    subprocess.run(["mix", "compile"], check=True, cwd=ROOT / "client/elixir", env=env, stdout=subprocess.DEVNULL)
-    subprocess.run(["elixirc", "-o", build / "lib/kathikon/ebin", path], check=True, env=env)
-    program.write_text(f"#!/bin/sh\nERL_LIBS='{build}/lib' exec elixir -e '{module}.main()'\n")
+    module = {"producers": "Producer", "testers": "Tester"}.get(path.parent.name, "Handlers")
+    libraries = subprocess.check_output([ROOT / "tests/support/compile-elixir", ROOT / "client/elixir", path], text=True).strip()
+    program.write_text(f"#!/bin/sh\nERL_LIBS='{libraries}' exec elixir -e '{module}.main()'\n")
     program.chmod(0o755)
 
 
