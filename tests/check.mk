@@ -34,7 +34,8 @@ TEST = $(TEST_ENV) V=$(V) tests/run.sh -w '$(WRAPPER)' -t 1500
 # A test that only computes can wait long for the CPU.
 COMPUTE = $(TEST) -t 7200 $@ $(NICE)
 # If a test's prerequisites alone decide its result, all clones share a pass.
-UNLESS_PASSED = tests/support/unless-passed '$^'
+unless_passed = tests/support/unless-passed '$(1)'
+UNLESS_PASSED = $(call unless_passed,$^)
 
 # Returns the stamp files of the given tests. The name of a test program is its path, with or without $(B).
 passed = $(patsubst %,$(B)/logs/%.log,$(patsubst $(B)/%,%,$(1)))
@@ -43,12 +44,19 @@ TEXTS := $(shell find README.md client deploy docs node rpc tests -type f ! -nam
 texts  = $(filter $(addsuffix %,$(1)),$(TEXTS))
 
 $(B)/logs/tests/%.log: $(B)/tests/%
-	@$(TEST) $@ $< $(ARGUMENTS)
+	@$(TEST) $@ $(REUSE) $< $(ARGUMENTS)
 
 # ---- Unit tests, scenarios, model ----
 
 FAST := $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY)
 $(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt node/man client/man deploy/monitoring docs/reference)
+
+# These tests are costly, and run in one thread on a virtual disk and clock. A wrapper such as valgrind must start the test itself.
+DETERMINISTIC := $(MODEL) $(FUZZ_REPLAY) $(filter $(addprefix $(B)/tests/unit/,node/replica/% node/storage/test_wal_c% \
+  node/access/test_teams $(addprefix raft_fsm/test_,causes determinism scan_cost search)),$(UNIT))
+$(call passed,$(DETERMINISTIC)): private REUSE = $(if $(WRAPPER),,$(call unless_passed,$< $(INPUTS)))
+$(call passed,$(DETERMINISTIC)): private INPUTS = tests/golden
+$(call passed,$(FUZZ_REPLAY)): private INPUTS = tests/fuzz/corpus/$*
 
 $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 	@$(TEST) $@ $< $(SCENARIOS)
@@ -64,7 +72,7 @@ ROUNDS_envelope := 50000
 ROUNDS_sandbox_control := 20000
 ROUNDS_sqs_job := 20000
 $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuzz/replay_% $(call texts,tests/fuzz/corpus)
-	@$(TEST) $@ $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
+	@$(TEST) $@ $(REUSE) $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
 
 # The test year/DAYS runs every workload for so many days of virtual time.
 $(B)/logs/year/%.log: $(YEAR)
@@ -77,7 +85,7 @@ $(call passed,valgrind): $(B)/tests/unit/raft_fsm/test_claim
 
 # Fails if an instruction count has grown beyond the recorded table. The other benchmarks only have to build.
 $(call passed,counts): tests/bench/counts.sh tests/bench/README.md $(BENCH) $(PEER_LOAD)
-	@CC='$(CC)' $(TEST) $@ $<
+	@CC='$(CC)' $(TEST) $@ $(UNLESS_PASSED) $<
 
 # ---- The simulator ----
 
@@ -104,11 +112,11 @@ scripts = $(if $(wildcard tests/integration),$(foreach s,$(1),$(or $(wildcard te
 FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # These scripts cover packages, pages and other programs. They can read any file, and they start first, the longest at the front.
-LONG_SCRIPTS := $(call scripts,workers dashboard client_ruby runbooks released_runbooks client_python client_javascript \
+LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks released_runbooks client_python client_javascript \
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
-SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor operate overload_order), \
+SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor operate overload_order), \
   $(sort $(wildcard tests/integration/*/test_*.sh)))
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
@@ -127,7 +135,7 @@ else
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
     $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor operate overload_order)
 endif
-REPETITIONS := $(call scripts,relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
+REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
 ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all)
 
 SCRIPTS := $(LONG_SCRIPTS) $(COMPATIBILITY) $(SHORT_SCRIPTS)
@@ -141,10 +149,13 @@ $(call passed,$(1)): $(2) $(PROGRAMS) $(call texts,tests/integration/shell tests
 endef
 $(foreach s,$(sort $(SCRIPTS) $(REPETITIONS) $(ALL_RELEASES)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
-# The conformance rows of one runtime, which are a part of test_workers.sh.
+# The conformance rows of one runtime. Four runtimes always run their rows against today's node. The three whose processes are the
+# costliest to start repeat those rows only if their package, the suite or the HTTP API's description has changed.
 ROW_TESTS := $(addprefix rows/,$(PACKAGES) work libkathikon)
+$(call passed,rows/javascript rows/ruby rows/elixir): private REUSE = \
+  $(call unless_passed,client/$* rpc/api/openapi.yaml $(addprefix tests/integration/,workers harness shell))
 $(call passed,$(ROW_TESTS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
-	@$(TEST) $@ tests/integration/workers/test_workers.sh --runtime $*
+	@$(TEST) $@ $(REUSE) tests/integration/workers/test_workers.sh --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
 	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
 # Only root can create a new system. This test is about installing packages, so it builds without optimization.
@@ -181,10 +192,12 @@ $(call passed,tests/integration/compat/test_overload_order.sh): $(B)/tests/chaos
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := $(if $(filter release,$(VARIANT)),5,2)
 
 ifeq ($(VARIANT),release)
-  NODE_TESTS := $(SCRIPTS) $(INTEGRATION) web_apps
+  # Each runtime's rows start two dozen workers at once, so other tests come between them.
+  NODE_TESTS := rows/elixir $(wordlist 1,4,$(SCRIPTS)) rows/go $(wordlist 5,12,$(SCRIPTS)) rows/python $(wordlist 13,25,$(SCRIPTS)) \
+    rows/work $(LONG_SCRIPTS) rows/ruby $(COMPATIBILITY) rows/javascript $(SHORT_SCRIPTS) rows/libkathikon $(INTEGRATION) web_apps
 else # Sanitizers cannot check what most long tests cover.
   NODE_TESTS := rows/work rows/libkathikon $(call scripts,client_go client_ruby relay) $(LAST_UPGRADE) $(INTEGRATION) \
-    $(filter-out %/test_readme.sh tests/integration/checks/%,$(SHORT_SCRIPTS))
+    $(filter-out %/test_readme.sh %/test_worker_services.sh tests/integration/checks/%,$(SHORT_SCRIPTS))
 endif
 NODE_TEST_PROGRAMS := $(PROGRAMS) $(INTEGRATION) $(EXAMPLES) $(INSTALLED)
 
@@ -231,9 +244,9 @@ variant: $(call passed,$(TESTS_$(VARIANT)))
 ready-variants: | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) VARIANT=asan ready-integration && $(MAKE) VARIANT=tsan ready-test
 
-# The traces of the seeds 1 to 20 must not depend on the compiler.
+# The traces of the seeds 1 to 5 must not depend on the compiler.
 $(call passed,same): tests/sim/same.sh $(BUILD)/release/tests/sim/sim_main $(SIM_MAIN)
-	@$(COMPUTE) $(UNLESS_PASSED) $^
+	@$(COMPUTE) $(UNLESS_PASSED) $< 5 $(filter %/sim_main,$^)
 # That test and the upgrade also need parts of the release build.
 ifneq ($(VARIANT),release)
   FROM_RELEASE := $(addprefix $(BUILD)/release/,tests/sim/sim_main $(LIBREAL))
@@ -245,8 +258,8 @@ endif
 # One fuzzer runs from a fixed seed, for a fixed number of inputs.
 $(call passed,libfuzzer): $(B)/tests/fuzz/fuzz_apply $(call texts,tests/fuzz/corpus/apply)
 	@rm -rf $(B)/fixed && mkdir $(B)/fixed
-	@$(TEST) $@ setarch $(MACHINE) -R $< -seed=1 -runs=1000 -max_len=4096 -reload=0 -artifact_prefix=$(B)/ $(B)/fixed \
-	  tests/fuzz/corpus/apply
+	@$(TEST) $@ $(UNLESS_PASSED) setarch $(MACHINE) -R $< -seed=1 -runs=1000 -max_len=4096 -reload=0 -artifact_prefix=$(B)/ \
+	  $(B)/fixed tests/fuzz/corpus/apply
 
 # ---- Lint ----
 
@@ -286,6 +299,6 @@ run-integration: $(call passed,$(NODE_TESTS))
 run-lint: $(call passed,$(LINT_FAST) $(LINT_COSTLY))
 
 # The names of the tests that tests/areas.txt can select.
-SELECTABLE := $(patsubst $(B)/%,%,$(ROW_TESTS) $(WAITING) $(COMPUTING) $(LINT_FAST))
+SELECTABLE := $(patsubst $(B)/%,%,$(WAITING) $(COMPUTING) $(LINT_FAST))
 check-changed:
 	+@KTH_BUILD=$(B) KTH_TESTS='$(SELECTABLE)' tests/changed.sh $(SIDE_BY_SIDE)

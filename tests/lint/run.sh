@@ -487,6 +487,28 @@ analyzer() {
   return "$bad"
 }
 
+# The files that decide the result of each costly check, apart from this directory and the system's packages.
+c_inputs='\.[ch]$|\.clang-'
+declare -A inputs=([format]=$c_inputs [headers]='\.h$' [asserts]=$c_inputs [cppcheck]=$c_inputs [analyzer]=$c_inputs
+  [python]='\.py$|/run$|^client/python/' [elixir]='\.exs?$' [ruby]='\.(rb|gemspec)$|Rakefile$|/exe/' [javascript]='\.[cm]?js$')
+
+# Runs a check, unless it has passed with the same inputs. A pass with a warning is not recorded.
+run_check() {
+  local hash output
+  if [ -n "$only" ] || [ -z "${inputs[$1]:-}" ] || [ ! -e /var/lib/dpkg/status ]; then
+    "$1"
+    return
+  fi
+  hash=$({
+    echo "$1 $cc ${ANALYZER_NODES:-}" && type -P "$cc" clang-format clang-tidy cppcheck mypy elixir rubocop eslint
+    files -true | grep -E "^tests/lint/|^Makefile$|${inputs[$1]}" | each b2sum /var/lib/dpkg/status
+  } | sha256sum)
+  [ ! -e "$cache/passed/${hash%% *}" ] || return 0
+  output=$("$1" 2>&1) || { echo "$output" && return 1; }
+  echo "$output"
+  [[ $output == *WARNING:* ]] || install -D /dev/null "$cache/passed/${hash%% *}"
+}
+
 checks=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do
   checks+=("$1")
@@ -505,7 +527,7 @@ for check in "${checks[@]}"; do
     ;;
   esac
   start=$SECONDS
-  if output=$("$check" 2>&1); then
+  if output=$(run_check "$check" 2>&1); then
     [ -n "$only" ] || printf 'lint  %-10s ok%s (%d s)\n' "$check" "${output:+ $output}" $((SECONDS - start))
   elif ! may_fail "$check"; then
     printf '%s\nWARNING: lint %s has findings, which pass because the installed version is not %s\n' "$output" "$check" "${readers[$check]}"

@@ -71,8 +71,8 @@ passed 'a release is built again if its cached build is outdated, damaged or can
 
 # runs_after TEXT COUNT: sets the input of a test that passes for "good", and checks how often the test has run so far.
 runs_after() {
-  echo "$1" >input
-  if "$root/tests/support/unless-passed" input sh -c 'echo >>runs; grep -q good input'; then [[ $1 == good* ]]; else [ "$1" = bad ]; fi ||
+  mkdir -p inputs && echo "$1" >inputs/text
+  if "$root/tests/support/unless-passed" inputs sh -c 'echo >>runs; grep -q good inputs/text'; then [[ $1 == good* ]]; else [ "$1" = bad ]; fi ||
     fail "the result for '$1' is wrong"
   [ "$(wc -l <runs)" -eq "$2" ] || fail "after '$1', the test has not run $2 times"
 }
