@@ -158,11 +158,22 @@ static enum kth_status verify_backup_at(const char *path, struct verified *found
     return status;
 }
 
+/* A verification loads the whole state, often next to a running node. If memory runs out, the kernel
+ * must kill this process instead of that node. */
+static void become_oom_victim(void)
+{
+    FILE *score = fopen("/proc/self/oom_score_adj", "we");
+    if (score == NULL) return;
+    (void)fputs("1000", score);
+    (void)fclose(score);
+}
+
 enum node_exit offline_verify(const char *path)
 {
     struct stat about;
     struct error err;
     struct verified found = {0};
+    become_oom_victim();
     bool is_dir = stat(path, &about) == 0 && S_ISDIR(about.st_mode);
     enum kth_status status =
         is_dir ? verify_dir_at(path, &found, &err) : verify_backup_at(path, &found, &err);

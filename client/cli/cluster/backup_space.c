@@ -62,6 +62,16 @@ static uint64_t reserve_bytes(const struct backup_space *space, uint64_t bytes)
     return 2 * snapshot_bytes + smaller(margin, space->disk_bytes / 6);
 }
 
+/* Returns the free space beyond the reserve with which a node keeps its pinned jobs, if the data that
+ * it needs grows to @percent. Eviction starts at 7/16 of the data and that space together. */
+static uint64_t pin_space_bytes(const struct backup_space *space, uint64_t bytes, uint64_t percent)
+{
+    if (!space->has_pins) return 0;
+    uint64_t needed = bytes - smaller(bytes, space->history_bytes);
+    uint64_t capacity = needed / 100 * percent / 7 * 16;
+    return capacity - smaller(capacity, bytes);
+}
+
 static bool fits(const struct backup_space *space, uint64_t bytes, uint64_t available)
 {
     uint64_t reserve = reserve_bytes(space, bytes);
@@ -80,6 +90,11 @@ static void nodes_examine(struct backup_space *space, struct kth_client *client)
     /* Without this figure, the whole backup counts as a snapshot, which enlarges the reserve. */
     (void)node_report_payloads(client, &payloads);
     space->payload_bytes = payloads.bytes;
+    struct usage_result usage;
+    if (!space->is_shared || node_report_usage(client, &usage) != KTH_OK) return;
+    const struct limit_usage *stored = &usage.report.limits[USAGE_PAYLOAD_BYTES];
+    space->has_pins = usage.report.limits[USAGE_JOBS].kinds[USAGE_PINNED] > 0;
+    space->history_bytes = stored->used - smaller(stored->used, stored->needed);
 }
 
 /* ---- Earlier backups ---- */
@@ -187,8 +202,9 @@ bool backup_space_make(const struct backup_space *space, uint64_t bytes)
     uint64_t available = free_bytes(space);
     if (!fits(space, bytes, available + deletable_bytes(copies))) return false;
     /* Older backups also give way so that the node's data can grow by half before the next run. */
-    uint64_t wanted =
-        bytes + reserve_bytes(space, bytes) + (space->is_shared ? bytes / 2 : bytes / 64);
+    uint64_t growth = space->is_shared ? bytes / 2 : bytes / 64;
+    uint64_t for_pins = pin_space_bytes(space, bytes, 150);
+    uint64_t wanted = bytes + reserve_bytes(space, bytes) + (for_pins > growth ? for_pins : growth);
     for (size_t i = 0; i < copies->count && available < wanted; i++) {
         const struct copy *copy = &copies->at[i];
         if (copy->bytes == 0 || unlinkat(dirfd(space->directory), copy->name, 0) != 0) continue;
@@ -216,13 +232,17 @@ void backup_space_warn(int fd, struct kth_client *client)
     if (fstatvfs(fd, &info) != 0 || info.f_blocks == 0) return;
     uint64_t bytes = (uint64_t)file.st_size;
     uint64_t available = (uint64_t)info.f_bavail * info.f_frsize;
-    /* No reserve is larger than this, so most backups need no further requests. */
-    if (available >= 2 * bytes + SEGMENT_BYTES + PAYLOAD_MARGIN_BYTES) return;
+    /* No node needs more than this, so most backups need no further requests. */
+    if (available >= 4 * bytes + SEGMENT_BYTES + PAYLOAD_MARGIN_BYTES) return;
     struct backup_space space = {.disk_bytes = (uint64_t)info.f_blocks * info.f_frsize};
     nodes_examine(&space, client);
     uint64_t reserve = reserve_bytes(&space, bytes);
-    if (available >= reserve) return;
+    uint64_t wanted = reserve + pin_space_bytes(&space, bytes, 100);
+    if (available >= wanted) return;
     cli_message("warning: the backup leaves only %" PRIu64 " MiB free, and a node on this disk may "
-                "reject new jobs below %" PRIu64 " MiB; move the backup to another disk",
-                available / MIB, (reserve + MIB - 1) / MIB);
+                "%s below %" PRIu64 " MiB; move the backup to another disk",
+                available / MIB,
+                wanted > reserve ? "give up timed unique keys and needed results"
+                                 : "reject new jobs",
+                (wanted + MIB - 1) / MIB);
 }

@@ -14,6 +14,8 @@ struct backup_space {
     bool is_shared; /* A node seems to keep its data on the same file system. */
     uint64_t disk_bytes;
     uint64_t payload_bytes;
+    bool has_pins;          /* Eviction could give up needed results or timed keys. */
+    uint64_t history_bytes; /* The part of payload_bytes that is evicted before them. */
 };
 
 /* Each function that returns false has printed an error. */
@@ -30,7 +32,8 @@ bool backup_space_make(const struct backup_space *space, uint64_t bytes);
 /* Returns true if the node's reserve is still free, after @written of a backup's @bytes. */
 bool backup_space_remains(const struct backup_space *space, uint64_t bytes, uint64_t written);
 
-/* Warns if the finished backup in @fd has taken the reserve of one of the nodes of @client. */
+/* Warns if the finished backup in @fd has taken the reserve of one of the nodes of @client, or the
+ * space for its pinned jobs. */
 void backup_space_warn(int fd, struct kth_client *client);
 
 #endif

@@ -422,7 +422,7 @@ static int backup_run(struct cli *cli)
     bool is_kept = file.is_damaged && !streams && keep_damaged(&file);
     part_owned = NULL;
     if (code != CLI_OK && !streams && !is_kept) (void)unlink(file.part);
-    if (code == CLI_OK && !cli_given(cli, "make-space")) backup_space_warn(file.fd, cli->client);
+    if (code == CLI_OK) backup_space_warn(file.fd, cli->client);
     (void)close(file.fd);
     return code == CLI_OK ? report(cli, &file, index) : code;
 }

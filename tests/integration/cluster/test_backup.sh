@@ -106,6 +106,14 @@ expect_kept '*.kth' 2017 2018 2019 2021 2022 new
 expect_kept '.*.0123456789abcdef' 2018 2019 2022
 expect_text "$scratch/out" "keeping 4 backup(s) of other or unknown clusters in addition to 2 of cluster $cluster"
 passed 'backups of other or unknown clusters are kept and reported'
+mkdir "$scratch/killed"
+printf '#!/bin/sh\nkill -KILL $$\n' >"$scratch/killed/kathikond" && chmod +x "$scratch/killed/kathikond"
+build=$scratch/killed:$build keep "$nodes_old" $((30 * factor))s && fail 'a backup succeeds without its verification'
+expect_text "$scratch/out" 'probably for lack of memory'
+expect_kept '*.damaged' new
+quietly strace -y -e trace=write -E ASAN_OPTIONS=detect_leaks=0 "$kathikond" --verify "$scratch/backup"
+grep -q 'oom_score_adj>, "1000", 4) *= 4' "$scratch/said" || fail "the verification keeps its OOM score: $(cat "$scratch/said")"
+passed 'the OOM killer prefers the verification, whose death fails the backup'
 deploy/backup "$scratch/kept" 2 bucket/path 2>"$scratch/out" && fail 'a local path is accepted as a remote'
 expect_text "$scratch/out" "such as store:bucket/kathikon, not 'bucket/path'"
 

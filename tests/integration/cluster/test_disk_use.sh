@@ -60,7 +60,7 @@ stop small
 passed 'the node warns before partly used blocks fill its disk'
 
 start large
-scatter 400 10000 50000
+scatter 400 10000 40000 # The log ends in the middle of a segment, because a new segment would change the free space.
 
 # ---- Backups, which take 4 MiB each and must leave 40 MiB ----
 quietly "$kathikon" --json cluster backup "$scratch/backup"
@@ -126,6 +126,25 @@ contains "$scratch/said" warning && fail 'a manual backup to a separate volume w
 umount "$scratch/volume"
 stop large
 passed 'a separate volume needs no reserve'
+
+# This node's log stays within one segment, so only the backups change the free space.
+start keyed
+kept=$disk/backups
+scatter 400 10000 2
+quietly "$kathikon" enqueue w --queue keyed --unique invoice --unique-until 30d
+quietly "$kathikon" work --queue keyed --exec true --max-jobs 1
+quietly "$kathikon" --json --yes cluster backup "$scratch/backup"
+cluster=$(jq -r .cluster "$scratch/said")
+earlier 200{1..4}
+leave_free 48
+night 0 2003 2004 new
+contains "$scratch/out" 'timed unique keys' && fail "the keys have enough space: $(cat "$scratch/out")"
+earlier 2001
+leave_free 47
+night 0 2001 new
+expect_text "$scratch/out" 'may give up timed unique keys'
+stop keyed
+passed 'old backups give way to timed keys, and a backup that still threatens them warns'
 
 start empty
 kept=$disk/backups
