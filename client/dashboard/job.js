@@ -6,6 +6,7 @@ import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
 import {indent} from "./json.js";
+import {FREES_KEYS} from "./run.js";
 import {get_cause, worker_name} from "./serving.js";
 import {load_upstream, upstream} from "./upstream.js";
 import {find_worker} from "./workers.js";
@@ -149,7 +150,7 @@ async function rerun(job) {
   if (made) go(["jobs", made.id]);
 }
 
-const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently.", ["jobs", job.id],
+const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS, ["jobs", job.id],
   () => go(["jobs"], {state: job.state}));
 
 function buttons(job) {

@@ -4,7 +4,7 @@ import {allowed_link, ask, bar, brief, button, clock_text, count, duration, el, 
 import {enqueue_button} from "./enqueue.js";
 import {attempts, job_texts, job_title} from "./job.js";
 import {unwrap_previews} from "./preview.js";
-import {sample, say_outcome, start_run} from "./run.js";
+import {FREES_KEYS, sample, say_outcome, start_run} from "./run.js";
 
 const PAGE = 50;
 const REST_FACTOR = 20; // A filter can scan every job, so the page then rests this many times as long.
@@ -81,7 +81,7 @@ async function do_picked(verb, extra, rows) {
   const jobs = Array.from(picked, (id) => ({id, ...extra}));
   const name = many(jobs.length, "job");
   if (verb === "delete" && !await ask({title: `Delete ${name}?`, button: "Delete " + name, is_danger: true,
-    body: () => [sample(rows.filter((job) => picked.has(job.id)).slice(0, 5)), note("This cannot be undone.")]})) return;
+    body: () => [sample(rows.filter((job) => picked.has(job.id)).slice(0, 5)), note("This cannot be undone."), note(FREES_KEYS)]})) return;
   try {
     const answer = await send("POST", ["jobs", verb], {jobs});
     const refused = answer.jobs.filter((row) => row.type);

@@ -4,6 +4,7 @@ import {ask, count, el, error_text, find_members, get, headline, many, note, qui
 import {unwrap_previews} from "./preview.js";
 
 const SAFE_TO_DELETE = 100; // To delete more jobs than this, the user must type their number.
+export const FREES_KEYS = "Deleting a job frees its timed unique key, if it has one. To prevent duplicates, keep the job until the key expires.";
 const STEP_MS = 100; // The duration of one step, which limits how long Stop takes.
 const SHOWN = 5; // The number of sample jobs in the confirmation dialog.
 const VERBS = {
@@ -153,6 +154,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         note(words_of(filters)),
         sample(first),
         warning && el("p", warning),
+        verb === "delete" && note(FREES_KEYS),
         note(`Jobs that enter this state after ${only_counted ? "this count" : "you confirm"} are not affected.`),
         typed() && el("p", `This cannot be undone. Type ${total} to confirm.`),
       ];

@@ -8,6 +8,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/dump/load.h"
 #include "client/cli/input/line_reader.h"
+#include "client/cli/jobs/timed_keys.h"
 #include "rpc/json/user_input.h"
 
 /* Jobs are sent once their lines have this total size. With the largest job on top, the command
@@ -56,6 +57,16 @@ static bool is_upstream(const struct load *load, const struct dump_line *line)
     return load_graph_has(&load->graph, &line->id, GRAPH_NEEDED);
 }
 
+static bool holds_timed_key(const struct dump_line *line)
+{
+    struct job_import job;
+    struct field_error error;
+    bool holds = job_import_read(line->job.line.object, JOB_FORMAT_DUMP, &job, &error) &&
+                 job.export.holds_key && timed_key_is_active(&job.export.job);
+    job_import_release(&job);
+    return holds;
+}
+
 /* Returns true if the current pass sends the job of @line. Counts the jobs that no pass sends. */
 static bool select_job(struct load *load, const struct dump_line *line)
 {
@@ -69,6 +80,7 @@ static bool select_job(struct load *load, const struct dump_line *line)
     if (is_upstream(load, line)) return false;
     if (line->state < KTH_JOB_COMPLETED || loads_finished(load, line)) return true;
     load->ended++;
+    if (holds_timed_key(line)) load->dropped_keys++;
     return false;
 }
 

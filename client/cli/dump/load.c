@@ -164,6 +164,13 @@ void load_print_summary(const struct load *load)
             "if they were deleted by mistake, repeat the load in ten minutes",
             (unsigned long long)load->removed);
     }
+    if (load->dropped_keys > 0) {
+        cli_message(
+            "warning: %llu of the skipped jobs hold timed unique keys, so duplicates can run "
+            "in this cluster; to keep the keys, repeat the load with --finished before you "
+            "start the workers",
+            (unsigned long long)load->dropped_keys);
+    }
     if (load->outcomes[IMPORT_HELD] > 0) {
         cli_message("warning: the cluster removes held jobs that exceed the age or the count in "
                     "their queue's --keep-cancelled setting; check it with `kathikon queues show`");

@@ -84,6 +84,7 @@ struct load {
 
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
     uint64_t ended;          /* Finished jobs that were skipped. */
+    uint64_t dropped_keys;   /* Those of `ended` that still held a timed key. */
     uint64_t different;      /* Jobs whose id belongs to a different job. */
     uint64_t members;        /* Stored jobs that belonged to a batch. */
     uint64_t others;         /* Number of queues and schedules loaded. */

@@ -4,6 +4,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/job_pages.h"
+#include "client/cli/jobs/timed_keys.h"
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
 
@@ -111,6 +112,7 @@ static int run_all(struct cli *cli, const struct dead *dead)
     uint64_t count = 0;
     uint64_t done = 0;
     int code = count_discarded(cli, dead, &count);
+    if (code == CLI_OK && !retry) code = timed_keys_check_pages(cli, dead_page, dead);
     if (code != CLI_OK) return code;
     code = cli_confirm(cli, "up to %" PRIu64 " discarded jobs that match the filter will be %s",
                        count, verb);

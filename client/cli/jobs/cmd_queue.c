@@ -7,6 +7,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/queue_rules.h"
+#include "client/cli/jobs/timed_keys.h"
 #include "client/cli/output.h"
 #include "rpc/json/queue_json.h"
 
@@ -376,7 +377,8 @@ static int set_run(struct cli *cli)
     const char *queue = cli->argv[0];
     enum kth_status found = isatty(STDERR_FILENO) == 1 ? look_up(cli, queue) : KTH_OK;
     if (cli_exit_of(found) == CLI_UNREACHABLE) return cli_failed(cli, queue, found);
-    int code = rule_mask == 0 ? CLI_OK : rules_set(cli, rule_mask);
+    int code = timed_keys_check_retention(cli, queue, &given);
+    if (code == CLI_OK && rule_mask != 0) code = rules_set(cli, rule_mask);
     if (code == CLI_OK) code = mask == 0 ? show(cli) : set_one(cli, queue, mask, &given);
     if (code == CLI_OK && found == KTH_ERR_NOT_FOUND) {
         cli_message("%s: the queue did not exist and was created", queue);
@@ -469,10 +471,13 @@ static int purge_run(struct cli *cli)
     if (!cli_connect(cli)) return CLI_USAGE;
     enum kth_status status = kth_queue(cli->client, queue, &info);
     if (status != KTH_OK) return cli_failed(cli, queue, status);
-    int code = cli_confirm(cli, "this will delete %s%" PRIu64 " %s jobs from the queue '%s'",
-                           purge.before_ms != 0 ? "up to " : "", info->queue.counts[purge.state],
-                           kth_job_state_text(purge.state), queue);
+    uint64_t count = info->queue.counts[purge.state];
     kth_queue_info_free(info);
+    int code = timed_keys_check_purge(cli, queue, &purge);
+    if (code != CLI_OK) return code;
+    code = cli_confirm(cli, "this will delete %s%" PRIu64 " %s jobs from the queue '%s'",
+                       purge.before_ms != 0 ? "up to " : "", count, kth_job_state_text(purge.state),
+                       queue);
     return code == CLI_OK ? purge_all(cli, queue) : code;
 }
 

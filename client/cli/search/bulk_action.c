@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/jobs/timed_keys.h"
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
 #include "raft_fsm/base/word_hash.h"
@@ -83,6 +84,8 @@ static void add_to_count(struct bulk_action *action, const struct kth_job *job)
 {
     action->counts[job->state]++;
     action->matched++;
+    if (action->verb == BULK_DELETE && !action->has_warned)
+        action->has_warned = timed_key_warn(job);
     if (action->verb == BULK_MOVE) move_check_job(&action->move_check, &action->scan, job);
 }
 

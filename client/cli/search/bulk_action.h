@@ -32,6 +32,7 @@ struct bulk_action {
     char reason[CALL_ERROR_SIZE];
 
     /* Private. */
+    bool has_warned; /* About the timed keys that a delete frees. */
     uint64_t seq_max;
     uint64_t counted_seq; /* The count skips the jobs up to this position in the enqueue order. */
     const struct bulk_pass *pass;

@@ -1,8 +1,10 @@
 /* cmd_actions.c - `kathikon cancel`, `retry`, `move` and `delete`, which take either ids or a filter,
  * and `change`, which takes ids. */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/jobs/timed_keys.h"
 #include "client/cli/output.h"
 #include "client/cli/search/bulk_command.h"
 #include "client/lib/core/client.h"
@@ -252,9 +254,12 @@ static int delete_run(struct cli *cli)
 {
     if (!cli_flags(cli)) return CLI_USAGE;
     if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_DELETE, NULL);
-    int code = cli_confirm(cli, "this will permanently delete %d job(s)", cli->argc);
+    int code = CLI_OK;
+    if (cli->yes || isatty(STDIN_FILENO) == 1) { /* Otherwise, the confirmation fails at once. */
+        code = cli_connect(cli) ? timed_keys_check_ids(cli) : CLI_USAGE;
+    }
     if (code != CLI_OK) return code;
-    if (!cli_connect(cli)) return CLI_USAGE;
+    code = cli_confirm(cli, "this will permanently delete %d job(s)", cli->argc);
     for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
         code = delete_one(cli, cli->argv[i]);
     }

@@ -95,6 +95,7 @@ class TruthTest(BrowserTest):
         for button, left in (("button", 3), ("submit", 1)):
             self.button("Delete 2 selected…").click()
             self.until(lambda: "Delete 2 jobs?" in self.dialog() and self.dialog().count("550 no such user") == 2)
+            self.assertIn("frees its timed unique key", self.dialog())
             self.assertEqual([one.text for one in self.browser.find_elements("css selector", "dialog button")], ["Back", "Delete 2 jobs"])
             self.find(f"dialog button[type={button}]").click()
             self.until(lambda: not self.js("return document.querySelector('dialog')"))

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# Tests that each command that frees timed unique keys warns and names the remedy, and that harmless commands do not warn.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+
+warns() { # REMEDY COMMAND...
+  "$kathikon" --yes "${@:2}" >/dev/null 2>"$scratch/said" || fail "${*:2} failed: $(cat "$scratch/said")"
+  [ "$(grep -c -- "warning: .*timed unique keys.*$1" "$scratch/said")" = 1 ] || fail "${*:2} printed: $(cat "$scratch/said")"
+}
+
+is_silent() { # COMMAND...
+  quietly "$kathikon" --yes "$@"
+  ! contains "$scratch/said" warning || fail "$* printed: $(cat "$scratch/said")"
+}
+
+# finish QUEUE UNTIL [PROGRAM]: runs a job with a new unique key, and sets $id.
+keys=0
+finish() {
+  keys=$((keys + 1))
+  id=$("$kathikon" enqueue charge --queue "$1" --unique "key-$keys" --unique-until "$2" --max-attempts 1) || fail 'cannot enqueue'
+  quietly "$kathikon" work --queue "$1" --exec "${3:-true}" --max-jobs 1
+}
+
+start_node old
+finish timed 1d
+finish timed 1d
+finish other 1ms
+finish other 'done'
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'
+
+is_silent queues set timed --keep-completed 1d --keep-cancelled 1s
+warns '--keep-completed .* 86400s' queues set timed --keep-completed 23h
+warns 'without a count' queues set timed --keep-completed 2d,100
+is_silent queues set timed --keep-completed default
+passed 'a retention warns if it can end before the keys'
+
+is_silent delete "$id"
+is_silent purge other --state completed
+is_silent purge timed --state completed --before 2020-01-01T00:00:00Z
+warns 'keep each job' delete --queue timed --dry-run
+warns 'keep each job' purge timed --state completed
+finish timed 1d
+warns "$id until" delete "$id"
+finish timed 1d false
+is_silent dead delete --task other
+warns "$id until" dead delete
+printf '{"worker":"plain","args":"%s"}\n' {1..1000} | quietly "$kathikon" enqueue --jsonl -
+id=$("$kathikon" enqueue charge --unique on-the-second-page --unique-until 1d)
+warns "$id until" purge default --state available
+passed 'deletes and purges warn about active keys'
+
+stop_node old
+start_node new
+warns --finished cluster load "$scratch/dump"
+expect_text "$scratch/said" '2 of the skipped jobs'
+is_silent cluster load "$scratch/dump" --finished
+"$kathikon" enqueue charge --unique key-1 2>"$scratch/said" && fail 'the remedy has not restored the key'
+expect_text "$scratch/said" 'holds the unique key'
+passed 'a load warns about the keys of skipped jobs, and its remedy works'
