@@ -2,6 +2,7 @@
 import itertools
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from node import DAY_MS, Node, Results, conclusive, new_id, new_queue, wait_for
@@ -47,6 +48,19 @@ def poison_job(node: Node) -> Results:
     wait_for(work)
     yield "a poison job", f"{node.state(poison)} after {len(errors(node, poison))} crashes; {errors(node, poison)[-1]}"
     yield "a job beside a poison job", node.state(healthy)
+
+
+def postponed_job(node: Node, _scale: int) -> str | None:
+    """Returns whether the queue has a waiting time, or None if the job may have become due again."""
+    session = Session(node)
+    _, postponed = (node.enqueue(session.queue, max_attempts=3) for _ in range(2))
+    for number in (1, 2):
+        session.crash(session.claim(number, count=2))
+    for number in (3, 4):
+        session.claim(number)
+    waits = node.call("GET", f"/v1/queues/{session.queue}")["oldest_available_ms"] > 0
+    is_due = node.call("GET", f"/v1/jobs/{postponed}")["available_at_ms"] <= time.time() * 1000
+    return None if is_due else f"the queue has {'a' if waits else 'no'} waiting time"
 
 
 def prefetched_job(node: Node) -> Results:
@@ -119,3 +133,5 @@ def observe(node: Node) -> Results:
     yield "two claims, repeat the first", conclusive(repeated_claim, node)
     if node.call("GET", "/v1/cluster")["level"] > 4:  # In 0.4.0, leases expire while the node is frozen.
         yield "kathikon work, freeze it and the node", conclusive(frozen_worker, node)
+    if node.call("GET", "/v1/cluster")["level"] > 5:
+        yield "a job waits for another process", conclusive(postponed_job, node)
