@@ -107,7 +107,7 @@ struct queue_side {
     uint32_t tombstones; /* The number of tombstones that refer to this queue. */
     struct queue_groups groups;
     struct queue_messages messages;
-    struct timer_heap due_retries; /* See state/due_retries.h. Has no memory while it is empty. */
+    struct timer_heap due_retries; /* See state/job/due_retries.h. Has no memory if empty. */
 };
 
 struct queue_table {

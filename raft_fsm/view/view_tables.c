@@ -2,7 +2,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raft_fsm/state/due_retries.h"
+#include "raft_fsm/job/job_waiting.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 

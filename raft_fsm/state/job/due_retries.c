@@ -1,4 +1,4 @@
-#include "raft_fsm/state/due_retries.h"
+#include "raft_fsm/state/job/due_retries.h"
 
 void due_retries_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {

@@ -1,9 +1,9 @@
 /* transition_waiting.c - The transitions of jobs that wait or have finished. */
 #include "raft_fsm/state/crashes.h"
-#include "raft_fsm/state/due_retries.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/idle_queues.h"
+#include "raft_fsm/state/job/due_retries.h"
 #include "raft_fsm/state/job/job_move.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_dependency.h"
