@@ -442,6 +442,23 @@ static enum kth_status set_paused_by(struct authorization *a, struct error *err)
     return KTH_OK;
 }
 
+static enum kth_status check_query(struct authorization *a, uint8_t verbs, struct error *err)
+{
+    /* QUERY_NODE reveals data about all queues, so it requires permission for all queues. The
+     * exceptions are the two judgements that /readyz also shows to everyone. */
+    if (a->command->type == QUERY_NODE) {
+        uint8_t about = a->command->query_node.about;
+        /* The SQS API also checks freshness on behalf of producers and consumers. */
+        if (about == NODE_ABOUT_READY || about == NODE_ABOUT_FRESH) {
+            return on_any(a, COMMAND_VERB_SOME_OR_MONITOR, err);
+        }
+        if (about != NODE_ABOUT_SPARE) return on_queue(a, verbs, slice_of(NULL, 0), err);
+    }
+    enum kth_status status = on_any(a, verbs, err);
+    if (status == KTH_OK) status = on_query(a, verbs, err);
+    return hidden_contents_are_requested(a, verbs) ? hidden_contents_reject(err) : status;
+}
+
 static enum kth_status check_permissions(struct authorization *a, uint8_t verbs, struct error *err)
 {
     if (a->command->type == COMMAND_QUEUE_PAUSE) {
@@ -462,19 +479,7 @@ static enum kth_status check_permissions(struct authorization *a, uint8_t verbs,
         bool opens_batch = a->command->type == COMMAND_BATCH_OPEN;
         return status == KTH_OK && opens_batch ? on_new_batch(a, err) : status;
     }
-    /* QUERY_NODE reveals data about all queues, so it requires permission for all queues. The
-     * exceptions are the two judgements that /readyz also shows to everyone. */
-    if (a->command->type == QUERY_NODE) {
-        uint8_t about = a->command->query_node.about;
-        /* The SQS API also checks freshness on behalf of producers and consumers. */
-        if (about == NODE_ABOUT_READY || about == NODE_ABOUT_FRESH) {
-            return on_any(a, COMMAND_VERB_SOME_OR_MONITOR, err);
-        }
-        if (about != NODE_ABOUT_SPARE) return on_queue(a, verbs, slice_of(NULL, 0), err);
-    }
-    enum kth_status status = on_any(a, verbs, err);
-    if (status == KTH_OK) status = on_query(a, verbs, err);
-    return hidden_contents_are_requested(a, verbs) ? hidden_contents_reject(err) : status;
+    return check_query(a, verbs, err);
 }
 
 static enum kth_status authorize_plain(struct authorization *a, uint8_t verbs, struct error *err)

@@ -82,6 +82,12 @@ static const char *after_error(struct slice value)
                                           : NULL;
 }
 
+static const char *label_error(struct slice label)
+{
+    bool is_valid = label.size <= KTH_WORKER_NAME_MAX && text_is_printable_utf8(label);
+    return is_valid ? NULL : "the label is not a valid task name";
+}
+
 static const char *option_error(uint8_t kind, struct slice value)
 {
     switch (kind) {
@@ -96,10 +102,7 @@ static const char *option_error(uint8_t kind, struct slice value)
         return is_id(value) ? NULL : "rerun_of must be 16 bytes that are not all zero";
     case JOB_OPTION_GROUP: return job_group_value_error(value);
     case JOB_OPTION_EXPIRY: return job_expiry_value_error(value);
-    case JOB_OPTION_HIDDEN:
-        return value.size <= KTH_WORKER_NAME_MAX && text_is_printable_utf8(value)
-                   ? NULL
-                   : "the label is not a valid task name";
+    case JOB_OPTION_HIDDEN: return label_error(value);
     case JOB_OPTION_CALLED_AT:
         return value.size == 8 && call_time_of(value) >= 1 && call_time_of(value) <= KTH_TIME_MS_MAX
                    ? NULL

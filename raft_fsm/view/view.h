@@ -65,9 +65,11 @@ void view_template_put(struct slice job, uint8_t version, bool is_short,
 void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version,
                       const struct fsm_visibility *visible, struct buffer *out);
 
-/* Like view_job_row_put(), but includes @args, a prefix of the job's args, and omits the result. */
-void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args, uint8_t version,
-                        const struct fsm_visibility *visible, struct buffer *out);
+struct job_scan;
+
+/* Like view_job_row_put() for the match of @scan, but has a prefix of the args, and no result. */
+void view_job_found_put(struct job_scan *scan, uint32_t slot, const struct fsm_visibility *visible,
+                        struct buffer *out);
 
 #define X(type, number, name, body, ...)                                                          \
     void view_##name(const struct fsm *fsm, const __typeof__(((struct command *)0)->body) *query, \

@@ -6,6 +6,7 @@
 #include "raft_fsm/job/job_work.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/message/messages.h"
+#include "raft_fsm/view/job_scan.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 
@@ -113,17 +114,19 @@ void view_job_row_put(const struct fsm *fsm, uint32_t slot, uint8_t version,
 }
 
 /* Omits the result, because users browse many jobs at once and fetch results individually. */
-void view_job_found_put(const struct fsm *fsm, uint32_t slot, struct slice args, uint8_t version,
-                        const struct fsm_visibility *visible, struct buffer *out)
+void view_job_found_put(struct job_scan *scan, uint32_t slot, const struct fsm_visibility *visible,
+                        struct buffer *out)
 {
     struct kth_job view;
     uint8_t options[KTH_OPTIONS_MAX];
+    const struct fsm *fsm = scan->fsm;
+    uint8_t version = scan->query->version;
     view_job_fill(fsm, slot, &view);
     /* Version 1 of QUERY_FIND was released with traces. */
     view_job_fill_options(fsm, slot, version > COMMAND_VERSION ? version : COMMAND_VERSION_TRACED,
                           options, &view);
     view.result = (struct kth_bytes){.data = NULL};
-    view.args = bytes_of(args);
+    view.args = bytes_of(job_scan_args(scan, KTH_FIND_ARGS_MAX));
     hide_unless_readable(&view, visible, options);
     put_row(&view, out);
 }

@@ -73,10 +73,7 @@ void view_find(const struct fsm *fsm, const struct query_find *query,
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     for (uint32_t slot; (slot = job_scan_next(&scan)) != SLOT_NONE && !scan.full; found++) {
-        if (search.limit > 0) {
-            struct slice args = job_scan_args(&scan, KTH_FIND_ARGS_MAX);
-            view_job_found_put(fsm, slot, args, search.version, visible, out);
-        }
+        if (search.limit > 0) view_job_found_put(&scan, slot, visible, out);
         job_scan_advance(&scan);
         scan.full = found + 1 == search.limit || out->size - count_at > PAGE_BYTES;
     }

@@ -47,17 +47,17 @@ void view_template_put(struct slice job, uint8_t version, bool is_short,
 
 /* Writes a row for a client of command @version. With @is_short, omits the job's args. */
 static void put_row_for(const struct schedule *schedule, uint8_t version, bool is_short,
-                        const struct fsm_visibility *visible, struct buffer *scratch,
-                        struct buffer *out)
+                        const struct fsm_visibility *visible, struct buffer *out)
 {
     /* Permission to inspect a schedule shows its job, whichever queue the job is for. */
     bool inspects =
         visible == NULL || visible->sees(visible, schedule_name(schedule), COMMAND_VERB_INSPECT);
-    buffer_clear(scratch);
-    view_template_put(schedule_job(schedule), version, is_short, inspects ? NULL : visible,
-                      scratch);
-    if (scratch->failed) out->failed = true;
-    put_row(schedule, buffer_slice(scratch), out);
+    struct buffer job;
+    buffer_init(&job, KTH_COMMAND_BYTES_MAX);
+    view_template_put(schedule_job(schedule), version, is_short, inspects ? NULL : visible, &job);
+    if (job.failed) out->failed = true;
+    put_row(schedule, buffer_slice(&job), out);
+    buffer_release(&job);
 }
 
 void view_schedules(const struct fsm *fsm, const struct query_page *query,
@@ -66,8 +66,6 @@ void view_schedules(const struct fsm *fsm, const struct query_page *query,
     const struct name_order *names = &fsm->schedules.names;
     struct name_place place = schedule_table_after(&fsm->schedules, query->cursor);
     uint32_t slot = name_order_next(names, &place);
-    struct buffer scratch;
-    buffer_init(&scratch, KTH_COMMAND_BYTES_MAX);
     size_t begin = result_begin(out, QUERY_SCHEDULES);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
@@ -82,14 +80,13 @@ void view_schedules(const struct fsm *fsm, const struct query_page *query,
         const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
         slot = name_order_next(names, &place);
         if (!visibility_has_schedule(visible, schedule_name(schedule))) continue;
-        put_row_for(schedule, query->version, true, visible, &scratch, out);
+        put_row_for(schedule, query->version, true, visible, out);
         last = schedule_name(schedule);
         count++;
     }
     buffer_put_slice16(out, cursor);
     if (!out->failed) put_u16(out->data + count_at, (uint16_t)count);
     result_end(out, begin);
-    buffer_release(&scratch);
 }
 
 void view_schedule(const struct fsm *fsm, const struct command_schedule_name *query,
@@ -100,13 +97,10 @@ void view_schedule(const struct fsm *fsm, const struct command_schedule_name *qu
         result_encode_status(out, QUERY_SCHEDULE, KTH_ERR_NOT_FOUND, "no schedule has that name");
         return;
     }
-    struct buffer scratch;
-    buffer_init(&scratch, KTH_COMMAND_BYTES_MAX);
     const struct schedule *schedule = schedule_at(&fsm->schedules, slot);
     size_t begin = result_begin(out, QUERY_SCHEDULE);
     uint8_t version =
         query->is_whole ? command_jobs_version(schedule_job(schedule)) : COMMAND_VERSION;
-    put_row_for(schedule, version, false, visible, &scratch, out);
+    put_row_for(schedule, version, false, visible, out);
     result_end(out, begin);
-    buffer_release(&scratch);
 }

@@ -37,9 +37,10 @@ struct list *list_new(struct api_request *request)
     list_set_cursor(list, cursor);
     list->ended = false;
     if (whole && list->limit > LIST_EXPORT_ROWS_MAX) list->limit = LIST_EXPORT_ROWS_MAX;
-    if (whole) request->upstream.call.accepts_hidden = false; /* An export needs the contents. */
-    if (whole) list->whole = list_export_new(list);
-    if (!whole || list->whole != NULL) return list;
+    if (!whole) return list;
+    request->upstream.call.accepts_hidden = false; /* An export needs the contents. */
+    list->whole = list_export_new(list);
+    if (list->whole != NULL) return list;
     api_reject(request, KTH_ERR_NOMEM, NULL, NULL);
     return NULL;
 }
