@@ -31,6 +31,8 @@ type Client struct {
 	nodeIndex atomic.Int32 // index of the node to use
 	surveyAt  atomic.Int64 // the uptime at which to look for a nearer node; 0 before the first response
 	surveys   atomic.Int64
+	surveyed  atomic.Int32 // nodeIndex at the latest survey
+	streak    atomic.Int64 // the survey intervals since nodeIndex changed or a node failed a survey
 	cluster   clusterID
 	enqueues  *coalescer
 	http      http.Client

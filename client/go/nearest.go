@@ -11,6 +11,8 @@ import (
 const (
 	firstSurvey    = time.Second            // a program that uses its client for less time sends no probes
 	surveyInterval = time.Minute            // the interval quadruples up to this time, because a survey can fail while a program starts
+	confirmations  = 3                      // a busy node can seem distant, so this many surveys must confirm the current node
+	surveyStride   = 10                     // after that, only one interval in so many has a survey
 	nearEnough     = 500 * time.Microsecond // no node can be noticeably nearer than this
 	probesPerNode  = 3                      // the first one also connects
 	notReady       = time.Hour              // the response time of a node that fails a probe
@@ -26,8 +28,19 @@ func (c *Client) noteSuccess() {
 		c.surveyAt.CompareAndSwap(0, int64(now+firstSurvey))
 	} else if int64(now) >= due && c.surveyAt.CompareAndSwap(due, int64(now+surveyInterval)) {
 		c.surveyAt.Store(int64(now + shortest(firstSurvey<<(2*clamp(c.surveys.Add(1), 1, 3)), surveyInterval)))
-		go c.survey(c.nodeIndex.Load())
+		if at := c.nodeIndex.Load(); c.needsSurvey(at) {
+			go c.survey(at)
+		}
 	}
+}
+
+// needsSurvey counts an interval on the given node, and reports whether the interval has a survey.
+func (c *Client) needsSurvey(at int32) bool {
+	if c.surveyed.Swap(at) != at {
+		c.streak.Store(0)
+	}
+	streak := c.streak.Add(1)
+	return streak <= confirmations || streak%surveyStride == confirmations
 }
 
 func (c *Client) survey(at int32) {
@@ -57,6 +70,7 @@ func (c *Client) timeNode(to *node) time.Duration {
 	for i := 0; i < probesPerNode; i++ {
 		start := time.Now()
 		if !c.isReady(separate, to) {
+			c.streak.Store(0)
 			return notReady
 		}
 		best = shortest(best, time.Since(start))

@@ -2,7 +2,7 @@ defmodule TransportTest do
   # Tests failover, cluster identity and coalescing against fake nodes that the test answers by hand.
   # They suspend the coalescer, which other tests share.
   use ExUnit.Case, async: false
-  alias Kathikon.{Attempt, Client, Coalescer, Error, Job, JSON, Nodes, Silence, Transport}
+  alias Kathikon.{Attempt, Client, Coalescer, Error, Job, JSON, Nearest, Nodes, Silence, Transport}
 
   # Starts a node that passes each request to the test, and returns its address. A healthy node answers
   # health checks itself, and a silent node ignores them. With {:after, address}, a node answers a health
@@ -36,6 +36,9 @@ defmodule TransportTest do
     with {:after, address} <- node.health, do: await_response(hd(Client.new(url: address).nodes), Transport.now())
     node.health == :silent or respond(request, 200, %{})
   end
+
+  defp dispatch(%{path: "/readyz"} = request, node),
+    do: respond(request, if(node.health == :healthy, do: 200, else: 503), %{})
 
   defp dispatch(%{socket: socket} = request, node) do
     :inet.setopts(socket, packet: :raw)
@@ -73,6 +76,24 @@ defmodule TransportTest do
     assert_receive {^name, %{path: "/v1/jobs"} = request}
     respond(request, 200, stored(request.body))
     request
+  end
+
+  # Notes a response of the node in each of the seconds, and returns those that had a survey.
+  defp surveys(client, node, seconds) do
+    for second <- seconds, survey = Nearest.note_success(client, node, 1000 * second) do
+      monitor = Process.monitor(survey)
+      assert_receive {:DOWN, ^monitor, _, _, _}
+      second
+    end
+  end
+
+  test "surveys slow down to one in ten minutes, until the node changes or a probe fails" do
+    %{nodes: [a, b]} = client = client([fake_node(:a), fake_node(:b)])
+    Nodes.delete({:survey, client.nodes})
+    assert surveys(client, a, 0..699) == [1, 5, 21, 621]
+    assert surveys(client, b, 700..999) == [741, 801, 861]
+    [unready] = Client.new(url: fake_node(:c, :silent)).nodes
+    assert surveys(client, unready, 1000..1299) == [1041, 1101, 1161, 1221, 1281]
   end
 
   test "a hanging DNS lookup does not block an IP address" do

@@ -4,6 +4,8 @@ import {Endpoint} from "./endpoint.js";
 
 const firstMs = 1000; // a program that uses its client for less time sends no probes
 const everyMs = 60000; // the interval quadruples up to this time, because a survey can fail while a program starts
+const confirmations = 3; // a busy node can seem distant, so this many surveys must confirm the current node
+const stride = 10; // after that, only one interval in so many has a survey
 const nearMs = 0.5; // no node can be noticeably nearer than this
 const probes = 3; // per node; the first one also connects
 const probeMs = 2000; // timeout of one probe
@@ -12,7 +14,8 @@ export class Nearest {
   // headers(): returns the headers for a probe.
   // move(from, to): receives the indexes of the current endpoint and of a nearer one.
   constructor(endpoints, headers, move) {
-    Object.assign(this, {endpoints, headers, move, dueAt: null, intervalMs: firstMs, survey: null});
+    Object.assign(this, {endpoints, headers, move, dueAt: null, intervalMs: firstMs, survey: null, at: null});
+    this.streak = 0; // the intervals since the client changed its node or a node failed a survey
   }
 
   // Starts a survey if one is due. `at` is the index of the endpoint that has just served a request.
@@ -21,8 +24,11 @@ export class Nearest {
     if (now < this.dueAt) return;
     this.intervalMs = Math.min(4 * this.intervalMs, everyMs);
     this.dueAt = now + this.intervalMs;
+    this.streak = at === this.at ? this.streak + 1 : 1;
+    this.at = at;
+    if (this.streak > confirmations && this.streak % stride !== confirmations) return;
     this.survey = this.survey || new AbortController();
-    this._survey(at, this.survey.signal).catch(() => undefined); // the client keeps its node
+    this._survey(at, this.survey.signal).catch(() => (this.streak = 0)); // the client keeps its node
   }
 
   close() {
@@ -49,7 +55,10 @@ export class Nearest {
       for (let i = 0; i < probes; i++) {
         const start = performance.now();
         const {status} = await endpoint.send({method: "GET", target: "/readyz", headers: this.headers()}, {ms: probeMs, isBackground: true}, signal);
-        if (status !== 200) return Infinity;
+        if (status !== 200) {
+          this.streak = 0;
+          return Infinity;
+        }
         best = Math.min(best, performance.now() - start);
       }
       return best;

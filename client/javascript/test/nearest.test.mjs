@@ -20,9 +20,25 @@ test("a client moves only to a ready node that is twice as near", async (t) => {
   assert.deepEqual([await choice(10, 4, 2), await choice(10, null, 4), await choice(10, 6), await choice(0.4, 0.1), await choice(null, 1)], [2, 2, 0, 0, 0]);
 });
 
-test("surveys start after a second of use, and slow down to once a minute", (t) => {
-  const nearest = new Nearest();
-  const survey = t.mock.method(nearest, "_survey", async () => undefined);
-  for (const now of Array.from({length: 300}, (nothing, i) => 500 * i)) nearest.noteSuccess(now, now);
-  assert.deepEqual(survey.mock.calls.map((call) => call.arguments[0]), [1000, 5000, 21000, 81000, 141000]);
+test("surveys slow down to one in ten minutes, until the node changes or a probe fails", async (t) => {
+  let status = 200;
+  t.mock.method(Endpoint.prototype, "send", async () => ({status}));
+  const nearest = new Nearest([{node: {}}, {node: {}}], () => ({}), () => undefined);
+  const {mock} = t.mock.method(nearest, "_survey");
+  let second = 0;
+  // Makes a call to this node each second, and returns the seconds that had a survey.
+  const surveysUntil = async (end, at) => {
+    const seconds = [];
+    for (; second < end; second++) {
+      const count = mock.callCount();
+      nearest.noteSuccess(at, 1000 * second);
+      if (mock.callCount() === count) continue;
+      await mock.calls[count].result;
+      seconds.push(second);
+    }
+    return seconds;
+  };
+  assert.deepEqual(await surveysUntil(700, 0), [1, 5, 21, 621]);
+  status = 503;
+  assert.deepEqual(await surveysUntil(1000, 1), [741, 801, 861, 921, 981]);
 });

@@ -17,6 +17,8 @@ from .settings import Node, Settings
 
 FIRST = 1.0  # a program that uses its client for less time sends no probes
 EVERY = 60.0  # the interval quadruples up to this time, because a survey can fail while a program starts
+CONFIRMATIONS = 3  # a busy node can seem distant, so this many surveys must confirm the current node
+STRIDE = 10  # after that, only one interval in so many has a survey
 NEAR = 0.0005  # no node can be noticeably nearer than this
 PROBES = 3  # per node; the first one also connects
 PROBE_TIMEOUT = 2.0
@@ -28,6 +30,8 @@ class Nearest:
     def __init__(self) -> None:
         self._due_at: float | None = None
         self._interval = FIRST
+        self._node: int | None = None
+        self._streak = 0  # the intervals since the client changed its node or a node failed a survey
 
     def on_success(self, settings: Settings, at: int, move: Callable[[int, int], None]) -> None:
         """Start a survey if one is due. `move` receives `at`, the index of the current node, and the index of a nearer one."""
@@ -37,17 +41,27 @@ class Nearest:
         elif moment >= self._due_at:
             self._interval = min(4 * self._interval, EVERY)
             self._due_at = moment + self._interval
+            self._node, self._streak = at, self._streak + 1 if at == self._node else 1
+            if self._streak > CONFIRMATIONS and self._streak % STRIDE != CONFIRMATIONS:
+                return
             with suppress(RuntimeError):  # the interpreter is exiting, or has no thread to spare
-                threading.Thread(target=_survey, args=(settings, list(settings.nodes), at, move), name="kathikon survey", daemon=True).start()
+                threading.Thread(target=self._run, args=(settings, list(settings.nodes), at, move), name="kathikon survey", daemon=True).start()
+
+    def _run(self, settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> None:
+        if not _survey(settings, nodes, at, move):
+            self._streak = 0
 
 
-def _survey(settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> None:
+def _survey(settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> bool:
+    """Look for a nearer node, and return whether all probed nodes were ready."""
     own = _time(settings, nodes[at])
     if not NEAR <= own < math.inf:
-        return
-    best, index = min((own if index == at else _time(settings, node), index) for index, node in enumerate(nodes))
+        return own < NEAR
+    times = [own if index == at else _time(settings, node) for index, node in enumerate(nodes)]
+    best = min(times)
     if 2 * best < own and 2 * best < _time(settings, nodes[at]):  # this process may have been busy during the first measurement
-        move(at, index)
+        move(at, times.index(best))
+    return math.inf not in times
 
 
 def _time(settings: Settings, node: Node) -> float:

@@ -9,6 +9,10 @@ defmodule Kathikon.Nearest do
   @first_ms 1000
   # The interval quadruples up to this time, because a survey can fail while a program starts.
   @every_ms 60_000
+  # A busy node can seem distant, so this many surveys must confirm the current node.
+  @confirmations 3
+  # After that, only one interval in so many has a survey.
+  @stride 10
   # No node can be noticeably nearer than this.
   @near_us 500
   # The probes for each node. The first one also connects.
@@ -25,7 +29,15 @@ defmodule Kathikon.Nearest do
     if now >= due do
       ms = min(4 * ms, @every_ms)
       Nodes.put({:survey, nodes}, {now + ms, ms})
-      spawn(fn -> survey(client, node) end)
+
+      streak =
+        case Nodes.get({:streak, nodes}) do
+          {^node, count} -> count + 1
+          _ -> 1
+        end
+
+      Nodes.put({:streak, nodes}, {node, streak})
+      if streak <= @confirmations or rem(streak, @stride) == @confirmations, do: spawn(fn -> survey(client, node) end)
     end
   end
 
@@ -48,11 +60,16 @@ defmodule Kathikon.Nearest do
 
       case :timer.tc(fn -> HTTP.request(client, node, ["GET", "/readyz", headers, ""], [], @probe_timeout_ms) end) do
         {us, {:ok, 200, _, _, _}} -> {:cont, min(us, best || us)}
-        _ -> {:halt, nil}
+        _ -> {:halt, not_ready(client)}
       end
     end)
   rescue
     # The client's own requests report an error such as an unreadable certificate.
-    Kathikon.Error -> nil
+    Kathikon.Error -> not_ready(client)
+  end
+
+  defp not_ready(client) do
+    Nodes.delete({:streak, client.nodes})
+    nil
   end
 end

@@ -9,11 +9,15 @@ module Kathikon
   class Nearest
     FIRST = 1.0 # a program that uses its client for less time sends no probes
     EVERY = 60.0 # the interval quadruples up to this time, because a survey can fail while a program starts
+    CONFIRMATIONS = 3 # a busy node can seem distant, so this many surveys must confirm the current node
+    STRIDE = 10 # after that, only one interval in so many has a survey
     NEAR = 0.0005 # no node can be noticeably nearer than this
     PROBES = 3 # per node; the first one also connects
 
     def initialize(cluster, tls)
       @cluster, @tls, @due_at, @interval = cluster, tls, nil, FIRST
+      @node = nil
+      @streak = 0 # the intervals since the client changed its node or a node failed a survey
     end
 
     # Starts a survey if one is due.
@@ -21,19 +25,25 @@ module Kathikon
       return if @cluster.endpoints.one? || Kathikon.now < (@due_at ||= Kathikon.now + FIRST)
       @interval = [4 * @interval, EVERY].min
       @due_at = Kathikon.now + @interval
-      Thread.new { survey(@cluster.first) }
+      current = @cluster.first
+      @node, @streak = current, current.equal?(@node) ? @streak + 1 : 1
+      return if @streak > CONFIRMATIONS && @streak % STRIDE != CONFIRMATIONS
+      Thread.new { @streak = 0 unless survey(current) }
     rescue ThreadError
       nil # the process is exiting or has too many threads
     end
 
     private
 
+    # Looks for a nearer node, and returns whether all probed nodes were ready.
     def survey(current)
       own = time(current)
-      return if own < NEAR || own.infinite?
-      nearest, best = (@cluster.endpoints - [current]).map { |other| [other, time(other)] }.min_by(&:last)
+      return own.finite? if own < NEAR || own.infinite?
+      times = (@cluster.endpoints - [current]).to_h { |other| [other, time(other)] }
+      nearest, best = times.min_by(&:last)
       # This process may have been busy during the first measurement.
       @cluster.leave(current, nearest) if 2 * best < own && 2 * best < time(current)
+      times.values.all?(&:finite?)
     end
 
     # Returns a node's shortest response time on a separate connection, or infinity if the node is not ready.
