@@ -81,7 +81,7 @@ spec:
           livenessProbe:
             httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 10
-            timeoutSeconds: 5
+            timeoutSeconds: 10
             failureThreshold: 6
           lifecycle:
             # The node keeps serving until the HTTP service has stopped sending new connections to it.
