@@ -80,6 +80,13 @@ $(call passed,tests/integration/clients/test_fleet_rhythm.sh): $(FLEET_TRACE) $(
 bench-fleet: $(B)/kathikond $(FLEET_LOAD)
 	@$(TEST_ENV) tests/bench/fleet/run.py $(BENCH_OPTIONS)
 
+# Measures reconnection storms on slowed nodes. BENCH_OPTIONS holds the arguments of storm.py.
+$(B)/tests/bench/fleet/slow_http.so: tests/bench/fleet/slow_http.c $(STAMP) | $(FLEET_LOAD)
+	$(say) CC $@
+	$(Q)$(NICE) $(CC) -std=c11 -D_GNU_SOURCE $(WARN) $(WERROR) -O2 -fPIC -shared $< -lgnutls -o $@
+bench-storm: $(PROGRAMS) $(FLEET_LOAD) $(B)/tests/bench/fleet/slow_http.so
+	@$(TEST_ENV) tests/bench/fleet/storm.py $(BENCH_OPTIONS)
+
 # Compares the outbox relay with a queue table in the same database. It takes a minute or two.
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh

@@ -11,7 +11,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from nodes import BUILD, enable_tls, servers, three_nodes
+from nodes import BUILD, ROOT, enable_tls, harness, servers, three_nodes
 
 GENERATOR = BUILD / "tests/bench/fleet/load_main"
 GENERATOR_WORKERS = 2000
@@ -23,9 +23,13 @@ Figures = dict[str, float]
 
 
 class Fleet:
-    def __init__(self, stack: contextlib.ExitStack, program: Path, tls: bool, settings: dict[str, str]) -> None:
+    def __init__(self, stack: contextlib.ExitStack, program: Path, tls: bool, settings: dict[str, object], certificates: bool = False) -> None:
         self.stack, self.nodes = stack, three_nodes(stack, program, **{"election_timeout": 1000, **settings})
-        self.tls = enable_tls(self.nodes) if tls else None
+        self.tls = enable_tls(self.nodes, certificates) if tls else None
+        self.scheme = "https" if tls else "http"
+        files = [("CA", "ca.crt")] * tls + [("CERT", "bench.crt"), ("KEY", "bench.key")] * certificates
+        self.client_environment = {"KATHIKON_URL": ",".join(f"{self.scheme}://{node.http}" for node in self.nodes),
+                                   **{f"KATHIKON_TLS_{name}": f"{self.nodes.directory}/certificates/{file}" for name, file in files}}
         stack.enter_context(self.nodes)
         self.leader, self.ports = self.nodes.index(self.nodes.leader()), [node.http_port for node in self.nodes]
         self.connections = [stack.enter_context(contextlib.closing(self.connect(port))) for port in self.ports]
@@ -72,16 +76,21 @@ class Fleet:
     def memory_kib(self) -> int:
         return sum(int(Path(f"/proc/{node.process.pid}/status").read_text().split("RssAnon:")[1].split()[0]) for node in self.nodes)
 
+    def add(self, count: int, ramp: float, surveys: str) -> None:
+        """Starts a load generator, whose workers start during the next `ramp` seconds."""
+        jobs = '{"worker":"hold","queue":"held"}\n' * math.ceil(count / 10)
+        servers.wait_for("an enqueue", lambda: self.call(self.leader, "POST", "/v1/jobs", jobs))
+        command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), self.scheme, self.cluster_id, *self.ports, surveys]
+        environment = harness.ENVIRONMENT | self.client_environment
+        self.generators.append(self.stack.enter_context(servers.process(command, stdout=subprocess.PIPE, env=environment)))
+        read_counters(self.generators[-1])
+        self.workers += count
+
     def grow(self, workers: int) -> None:
         """Adds workers up to this total. They start during whole poll periods, so that their polls are spread evenly."""
-        jobs = '{"worker":"hold","queue":"held"}\n' * math.ceil((workers - self.workers) / 10)
-        servers.wait_for("an enqueue", lambda: self.call(self.leader, "POST", "/v1/jobs", jobs))
         while count := min(workers - self.workers, GENERATOR_WORKERS):
             ramp = POLL_SECONDS * math.ceil(count / (500 if self.tls else 2000))
-            command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), "https" if self.tls else "http", self.cluster_id, *self.ports]
-            self.generators.append(self.stack.enter_context(servers.process(command, stdout=subprocess.PIPE)))
-            read_counters(self.generators[-1])
-            self.workers += count
+            self.add(count, ramp, "settled")
             time.sleep(ramp)
         time.sleep(POLL_SECONDS)
 
@@ -128,6 +137,13 @@ class Fleet:
             if unrenewed == 0 or not self.is_watching():
                 return {"waiting": statistics.median(samples[-5:] or [math.nan]), "unrenewed": unrenewed,
                         **{name: counters[name] for name in ("served", "lost_sessions", "leases", "lost_leases")}}
+
+
+def program_of(release: str) -> Path:
+    """Returns the optimized kathikond of a release, which may also be given as that program's path."""
+    if "/" in release:
+        return Path(release).resolve()
+    return Path(subprocess.check_output([ROOT / "tests/bench/build_release.sh", release], text=True).strip(), "kathikond")
 
 
 def read_counters(generator: subprocess.Popen[bytes]) -> Counter[str]:

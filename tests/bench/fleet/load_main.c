@@ -1,4 +1,4 @@
-/* The fleet's load generator, which run.py starts. It prints its counters at the start and on
+/* The fleet's load generator, which fleet.py starts. It prints its counters at the start and on
  * SIGUSR1. SIGUSR2 resets the count of renewed sessions. */
 #include <err.h>
 #include <signal.h>
@@ -25,9 +25,19 @@ static int parse_number(const char *text, int max)
     return (int)number;
 }
 
+static enum survey_mode parse_mode(const char *text)
+{
+    if (text == NULL || strcmp(text, "settled") == 0) return SURVEYS_SETTLED;
+    if (strcmp(text, "starting") == 0) return SURVEYS_STARTING;
+    if (strcmp(text, "light") == 0) return SURVEYS_LIGHT;
+    errx(2, "%s is not settled, starting or light", text);
+}
+
 int main(int argc, char **argv)
 {
-    if (argc != 6 + NODES) errx(2, "expected FIRST COUNT RAMP_MS http|https CLUSTER_ID PORT...");
+    if (argc != 6 + NODES && argc != 7 + NODES) {
+        errx(2, "expected FIRST COUNT RAMP_MS http|https CLUSTER_ID PORT... [SURVEYS]");
+    }
     uint16_t ports[NODES];
     for (int i = 0; i < NODES; i++)
         ports[i] = (uint16_t)parse_number(argv[6 + i], UINT16_MAX);
@@ -36,7 +46,7 @@ int main(int argc, char **argv)
     (void)signal(SIGUSR2, on_signal);
     network_init(ports, strcmp(argv[4], "https") == 0, argv[5]);
     workers_start(parse_number(argv[1], 1000000), parse_number(argv[2], WORKERS_MAX),
-                  parse_number(argv[3], 1000000));
+                  parse_number(argv[3], 1000000), parse_mode(argv[6 + NODES]));
     for (int64_t since_ms = 0;;) {
         network_step();
         workers_run_timers();

@@ -57,6 +57,13 @@ void network_init(const uint16_t ports[NODES], bool uses_tls, const char *cluste
                      gnutls_priority_init(&network.priority, TLS_OFFER, NULL) < 0)) {
         errx(1, "cannot set up TLS");
     }
+    const char *certificate = getenv("KATHIKON_TLS_CERT");
+    const char *key = getenv("KATHIKON_TLS_KEY");
+    if (uses_tls && certificate != NULL && key != NULL &&
+        gnutls_certificate_set_x509_key_file(network.credentials, certificate, key,
+                                             GNUTLS_X509_FMT_PEM) < 0) {
+        errx(1, "cannot load the client certificate %s", certificate);
+    }
     prng_init(&network.prng, (uint64_t)getpid());
     read_clock();
 }

@@ -4,6 +4,7 @@ The Python package and the simulated worker meet the same scripted faults, and m
 The other packages must not send more often, according to their constants.
 """
 import contextlib
+import itertools
 import json
 import logging
 import math
@@ -11,6 +12,7 @@ import re
 import subprocess
 import sys
 import unittest
+from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
@@ -44,8 +46,8 @@ class Stop(BaseException):
 class World:
     """The virtual clock and the scripted nodes. It replaces the package's connection pools, and records their requests."""
 
-    def __init__(self, faults: str) -> None:
-        self.faults, self.now_ms = faults, 0
+    def __init__(self, faults: str, end_ms: int) -> None:
+        self.faults, self.now_ms, self.end_ms = faults, 0, end_ms
         self.lines: list[str] = []
         self.timers: list[tuple[float, Callable[[], object]]] = []
         self.transport = transport.Transport(settings.Settings(NODES), self.clock, self.sleep, lambda: 0.0)
@@ -56,7 +58,7 @@ class World:
     def installed(self) -> Iterator[None]:
         with (mock.patch("time.monotonic", self.clock), mock.patch("asyncio.sleep", self.transport.blocking.pause),
               mock.patch("threading.Thread.start", lambda thread: self.timers.append((0, thread.run))),
-              mock.patch.object(pool.Blocking, "send", self.send), mock.patch.object(nearest, "FIRST", math.inf), contextlib.suppress(Stop)):
+              mock.patch.object(pool.Blocking, "send", self.send), contextlib.suppress(Stop)):
             yield
 
     def clock(self) -> float:
@@ -68,7 +70,7 @@ class World:
             with contextlib.suppress(Stop):
                 timer[1]()
         self.now_ms += max(1, round(1000 * seconds))
-        if self.now_ms >= END_MS:
+        if self.now_ms >= self.end_ms:
             raise Stop
 
     async def receive(self, at_ms: float, timeout: float) -> None:
@@ -96,9 +98,9 @@ class World:
         return http1.Response(200, "", {"content-type": "application/json"}, b'{"jobs":[],"number":1}')
 
 
-def real_requests(faults: str, holds_lease: bool) -> list[str]:
+def real_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[str]:
     """Runs a pool's claims and then its watchdog. They are independent, so each has its own world."""
-    claims, heartbeats = World(faults), World(faults)
+    claims, heartbeats = World(faults, end_ms), World(faults, end_ms)
     engine = mock.MagicMock(ttl_ms=60_000, identity={"name": "", "host": "", "pid": 1})
     worker = worker_pool.WorkerPool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
     worker._transport, worker._session, worker.session_number = claims.transport, "0", 1
@@ -118,9 +120,9 @@ def real_requests(faults: str, holds_lease: bool) -> list[str]:
     return claims.lines + heartbeats.lines
 
 
-def simulated_requests(faults: str, holds_lease: bool) -> list[str]:
+def simulated_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[str]:
     """Returns the requests after the one that opens the session."""
-    arguments = (10 if holds_lease else 1, faults, FAULT_FROM_MS, FAULT_UNTIL_MS, END_MS)
+    arguments = (10 if holds_lease else 1, faults, FAULT_FROM_MS, FAULT_UNTIL_MS, end_ms)
     return subprocess.check_output([TRACE_PROGRAM, *map(str, arguments)], text=True).splitlines()[1:]
 
 
@@ -138,20 +140,26 @@ def read_constant_ms(path: Path, name: str, unit_ms: int) -> float:
 
 
 class Rhythm(unittest.TestCase):
+    @mock.patch.object(nearest, "FIRST", math.inf)
     def test_a_simulated_worker_sends_what_a_python_worker_sends(self) -> None:
         for faults in FAULTS:
             for holds_lease in (False, True):
                 with self.subTest(faults=faults, holds_lease=holds_lease):
-                    real, simulated = (sorted(map(parse, requests(faults, holds_lease))) for requests in (real_requests, simulated_requests))
+                    real, simulated = (sorted(parse(line) for line in requests(faults, holds_lease) if "/readyz" not in line)
+                                       for requests in (real_requests, simulated_requests))
                     self.assertEqual(len({request[1] for request, _ in real}), 4)
                     for theirs, ours in zip(real, simulated, strict=True):
                         self.assertEqual(theirs[0], ours[0], (theirs, ours))
                         self.assertLessEqual(max(abs(a - b) for a, b in zip(theirs[1], ours[1])), ROUNDING_MS, (theirs, ours))
 
-    def test_surveys_are_those_of_a_python_worker_that_has_run_for_minutes(self) -> None:
-        period_ms = round(1000 * nearest.EVERY)
-        trace = subprocess.check_output([TRACE_PROGRAM, "1", "hhh", "0", "0", str(10 * period_ms + 1)], text=True)
-        self.assertEqual(trace.count("/readyz"), 10 * 2 * nearest.PROBES)  # The watchdog has its own surveys.
+    @mock.patch("time.perf_counter", itertools.count().__next__)  # All nodes are equally far.
+    def test_a_simulated_worker_surveys_each_node_as_often_as_a_python_worker(self) -> None:
+        for faults, end_ms in (("hhh", 30_000), ("hhh", 750_000), ("dhh", 300_000), ("hhd", 300_000)):
+            with self.subTest(faults=faults, end_ms=end_ms):
+                real, simulated = (Counter(line.split()[1] for line in requests(faults, False, end_ms) if "/readyz" in line)
+                                   for requests in (real_requests, simulated_requests))
+                self.assertEqual(len(real), len(NODES))
+                self.assertEqual(real, simulated)
 
     def test_no_package_sends_more_often(self) -> None:
         for directory, unit_ms, *places in PACKAGES:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 sys.path += [str(Path(__file__).resolve().parents[1] / directory) for directory in ("latency", ".")]
 import http_cost
-from fleet import WATCH_SECONDS_MAX, Figures, Fleet
+from fleet import WATCH_SECONDS_MAX, Figures, Fleet, program_of
 from nodes import BUILD, ROOT, print_table, servers
 from report import write_between
 
@@ -127,10 +127,8 @@ def main() -> None:
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     programs = [BUILD / "kathikond"]
-    if options.against and "/" in options.against:
-        programs.append(Path(options.against).resolve())
-    elif options.against:
-        programs.append(Path(subprocess.check_output([ROOT / "tests/bench/build_release.sh", options.against], text=True).strip(), "kathikond"))
+    if options.against:
+        programs.append(program_of(options.against))
     table = compare(programs, options)
     print_table(*table)
     if options.publish:

@@ -58,25 +58,53 @@ static void fail_over(struct transport *t, int next_node, bool has_retry_after)
     }
 }
 
-/* Times the current node on a new connection. A nearby node ends the survey. */
+static void send_survey_probe(struct survey *survey)
+{
+    survey->sent_at = network_now_ms();
+    survey->connection.node = (survey->node + survey->step) % NODES;
+    connection_send(&survey->connection, "GET /readyz", "");
+}
+
+/* Times each node on a new connection. The nodes are equally far, so the transport never moves. */
 static void survey_if_due(struct transport *t)
 {
-    if (network_now_ms() < t->survey_at || t->survey.stream != NULL) return;
-    t->survey_at = network_now_ms() + SURVEY_MS;
-    t->survey_left = SURVEY_PROBES;
-    t->survey.node = t->node;
-    connection_send(&t->survey, "GET /readyz", "");
+    struct survey *survey = &t->survey;
+    if (survey->due_at == 0) survey->due_at = network_now_ms() + SURVEY_FIRST_MS;
+    if (network_now_ms() < survey->due_at || survey->connection.stream != NULL) return;
+    survey->interval_ms = MIN(4 * survey->interval_ms, SURVEY_MS);
+    survey->due_at = network_now_ms() + survey->interval_ms;
+    survey->streak =
+        t->node == survey->node && survey->mode != SURVEYS_LIGHT ? survey->streak + 1 : 1;
+    survey->node = t->node;
+    survey->step = 0;
+    if (survey->streak <= SURVEY_CONFIRMATIONS ||
+        survey->streak % SURVEY_STRIDE == SURVEY_CONFIRMATIONS) {
+        send_survey_probe(survey);
+    }
 }
 
 static void on_survey(struct connection *connection, int status, const char *response)
 {
     (void)response;
-    struct transport *t = connection->owner;
-    if (status == 200 && --t->survey_left > 0) {
-        connection_send(connection, "GET /readyz", "");
-    } else {
+    struct survey *survey = connection->owner;
+    if (status != 200) survey->streak = 0;
+    if (status != 200 || ++survey->probes == SURVEY_PROBES) {
         connection_close(connection);
+        survey->probes = 0;
+        bool skips_others = survey->step == 0 && (status != 200 || survey->mode == SURVEYS_LIGHT);
+        if (skips_others || ++survey->step == NODES) return;
     }
+    send_survey_probe(survey);
+}
+
+static void survey_init(struct survey *survey, int node, enum survey_mode mode)
+{
+    *survey = (struct survey){.mode = mode, .node = node, .interval_ms = SURVEY_FIRST_MS};
+    survey->connection = (struct connection){on_survey, survey, node, NULL};
+    if (mode == SURVEYS_STARTING) return;
+    survey->interval_ms = SURVEY_MS;
+    survey->due_at = network_now_ms() + SURVEY_MS - network_random(SURVEY_MS);
+    survey->streak = SURVEY_CONFIRMATIONS + (int)network_random(SURVEY_STRIDE);
 }
 
 static void on_response(struct connection *connection, int status, const char *response)
@@ -105,15 +133,31 @@ static void on_probe(struct connection *connection, int status, const char *resp
     probe->passed_at = probe->started_at;
 }
 
+static void expire_probe(struct probe *probe)
+{
+    if (probe->is_running && network_now_ms() >= probe->started_at + PROBE_TIMEOUT_MS) {
+        connection_close(&probe->connection);
+        probe->is_running = false;
+    }
+}
+
+void transport_expire_probes(struct transport *t)
+{
+    struct survey *survey = &t->survey;
+    for (int node = 0; node < NODES; node++)
+        expire_probe(&t->probes[node]);
+    if (survey->connection.stream != NULL &&
+        network_now_ms() >= survey->sent_at + PROBE_TIMEOUT_MS) {
+        on_survey(&survey->connection, STATUS_FAILED, "");
+    }
+}
+
 /* Probes the node once per search, and returns whether a response is still likely. */
 static bool is_probe_pending(struct transport *t, int node)
 {
     int64_t now = network_now_ms();
     struct probe *probe = &t->probes[node];
-    if (probe->is_running && now >= probe->started_at + PROBE_TIMEOUT_MS) {
-        connection_close(&probe->connection);
-        probe->is_running = false;
-    }
+    expire_probe(probe);
     if (!probe->is_running && probe->started_at < t->search_at) {
         probe->is_running = true;
         probe->started_at = now;
@@ -172,12 +216,12 @@ void transport_sleep(struct transport *t, int64_t until, void (*on_wake)(void *o
     *t->due_at = until;
 }
 
-void transport_init(struct transport *t, void *owner, int64_t *due_at)
+void transport_init(struct transport *t, void *owner, int64_t *due_at, enum survey_mode mode)
 {
     *due_at = NEVER;
-    *t = (struct transport){.owner = owner, .due_at = due_at, .survey = {on_survey, t, 0, NULL}};
+    *t = (struct transport){.owner = owner, .due_at = due_at};
     t->node = (int)network_random(NODES);
-    t->survey_at = network_now_ms() + SURVEY_MS - network_random(SURVEY_MS);
+    survey_init(&t->survey, t->node, mode);
     for (int node = 0; node < NODES; node++) {
         t->connections[node] = (struct connection){on_response, t, node, NULL};
         t->probes[node].connection = (struct connection){on_probe, t, node, NULL};

@@ -19,6 +19,20 @@ struct probe {
     int64_t started_at, passed_at;
 };
 
+enum survey_mode {
+    SURVEYS_SETTLED,  /* As in a package that has used the same node for a long time. */
+    SURVEYS_STARTING, /* As in a package that has just started. */
+    SURVEYS_LIGHT,    /* Only the current node, once a minute. */
+};
+
+struct survey {
+    enum survey_mode mode;
+    struct connection connection;
+    int node, streak; /* The current node, and the intervals since it changed or a probe failed. */
+    int step, probes; /* The nodes that the survey has timed, and the probes of the next one. */
+    int64_t due_at, interval_ms, sent_at;
+};
+
 struct transport {
     void *owner;
     int64_t *due_at;
@@ -30,17 +44,18 @@ struct transport {
     int64_t failed_at; /* The end of the latest failed try of any call. */
     int64_t until, wait_until, try_until;
     int64_t silence_ms, sent_at, search_at, suspected_at, heard_at[NODES];
-    struct connection connections[NODES], survey;
+    struct connection connections[NODES];
     struct probe probes[NODES];
-    int64_t survey_at;
-    int survey_left;
+    struct survey survey;
 };
 
 /* Initializes the transport, which keeps the time for transport_on_timer() in `*due_at`. */
-void transport_init(struct transport *t, void *owner, int64_t *due_at);
+void transport_init(struct transport *t, void *owner, int64_t *due_at, enum survey_mode mode);
 void transport_call(struct transport *t, const struct call *call);
 /* Calls the function at the given time. No call may be running. */
 void transport_sleep(struct transport *t, int64_t until, void (*on_wake)(void *owner));
 void transport_on_timer(struct transport *t);
+/* Closes the health checks and survey probes that have timed out. */
+void transport_expire_probes(struct transport *t);
 
 #endif

@@ -16,11 +16,13 @@
 #define HOLDER_EVERY    10
 #define LEASE_MS        30000
 #define CALL_TIMEOUT_MS (INT64_C(2) * RESPONSE_TIMEOUT_MS)
+#define EXPIRY_CHECK_MS 100
 #define SESSION         "00000000-0000-4000-8000-%012d"
 
 struct worker {
     struct transport claims, watchdog;
     int number, claim_number;
+    bool is_new; /* Otherwise, its watchdog starts connected and at a random point of its period. */
     bool has_lost_session, has_lost_lease;
     int64_t pause_ms; /* The backoff, or 0 if the latest claim has succeeded. */
     int64_t leased_at, served_at, heartbeat_at, renewed_at, polled_at;
@@ -90,13 +92,14 @@ static void claim(void *owner)
 }
 
 /* Opens the session, or polls it for a control request. */
-static void put_session(struct worker *worker, void (*on_end)(void *, int, const char *))
+static void put_session(struct transport *transport, void (*on_end)(void *, int, const char *))
 {
+    const struct worker *worker = transport->owner;
     struct call call = {.timeout_ms = CALL_TIMEOUT_MS, .on_end = on_end};
     (void)snprintf(call.request, sizeof call.request, "PUT /v1/sessions/" SESSION, worker->number);
     (void)snprintf(call.fields, sizeof call.fields,
                    "\"name\":\"fleet\",\"host\":\"bench\",\"pid\":%d", worker->number);
-    transport_call(&worker->watchdog, &call);
+    transport_call(transport, &call);
 }
 
 static void schedule_heartbeat(struct worker *worker, bool has_succeeded)
@@ -124,7 +127,7 @@ static void on_heartbeat(void *owner, int status, const char *response)
         worker->renewed_at = worker->heartbeat_at;
     }
     if (has_succeeded && worker->heartbeat_at >= worker->polled_at + HEARTBEAT_MS) {
-        put_session(worker, on_control_poll);
+        put_session(&worker->watchdog, on_control_poll);
     } else {
         schedule_heartbeat(worker, has_succeeded);
     }
@@ -147,27 +150,28 @@ static void on_open(void *owner, int status, const char *response)
         transport_sleep(&worker->watchdog, network_now_ms() + CALL_PAUSE_MS, open_session);
         return;
     }
-    int64_t age = network_random(HEARTBEAT_MS);
+    int64_t age = worker->is_new ? 0 : network_random(HEARTBEAT_MS);
     worker->polled_at = network_now_ms() - age;
     worker->heartbeat_at = network_now_ms() - age % heartbeat_interval(worker);
     schedule_heartbeat(worker, true);
     claim(worker);
 }
 
-/* Starts in the steady state, with a connected watchdog at a random point of its period. */
 static void open_session(void *owner)
 {
-    put_session(owner, on_open);
+    struct worker *worker = owner;
+    put_session(worker->is_new ? &worker->claims : &worker->watchdog, on_open);
 }
 
-void workers_start(int first, int count, int64_t ramp_ms)
+void workers_start(int first, int count, int64_t ramp_ms, enum survey_mode mode)
 {
     worker_count = count;
     for (int i = 0; i < count; i++) {
         struct worker *worker = &workers[i];
         *worker = (struct worker){.number = first + i, .claim_number = 1};
-        transport_init(&worker->claims, worker, &timers[i][0]);
-        transport_init(&worker->watchdog, worker, &timers[i][1]);
+        worker->is_new = mode == SURVEYS_STARTING;
+        transport_init(&worker->claims, worker, &timers[i][0], mode);
+        transport_init(&worker->watchdog, worker, &timers[i][1], mode);
         transport_sleep(&worker->watchdog, network_now_ms() + ramp_ms * i / count, open_session);
     }
 }
@@ -178,6 +182,13 @@ void workers_run_timers(void)
     for (int i = 0; i < worker_count; i++) {
         if (timers[i][0] <= now) transport_on_timer(&workers[i].claims);
         if (timers[i][1] <= now) transport_on_timer(&workers[i].watchdog);
+    }
+    static int64_t checked_at;
+    if (now < checked_at + EXPIRY_CHECK_MS) return;
+    checked_at = now;
+    for (int i = 0; i < worker_count; i++) {
+        transport_expire_probes(&workers[i].claims);
+        transport_expire_probes(&workers[i].watchdog);
     }
 }
 

@@ -3,12 +3,12 @@
 #ifndef KTH_TESTS_BENCH_FLEET_WORKERS_H
 #define KTH_TESTS_BENCH_FLEET_WORKERS_H
 
-#include <stdint.h>
+#include "tests/bench/fleet/transport.h"
 
 #define WORKERS_MAX 2000 /* Per process, because of the limit on open files. */
 
 /* Creates the workers with the numbers from `first`, which start evenly during `ramp_ms`. */
-void workers_start(int first, int count, int64_t ramp_ms);
+void workers_start(int first, int count, int64_t ramp_ms, enum survey_mode mode);
 void workers_run_timers(void);
 /* Prints the counters as a line of JSON. A worker is `renewed` if a heartbeat that it began after
  * `since_ms` has succeeded, and `served` if its polls have succeeded for two whole periods. */

@@ -22,7 +22,7 @@ def command_of(name):
     source, program = SOURCES[name], rig.BUILD / "tests/chaos/agents" / name
     if name not in COMPILERS:
         return [*rig.HOW[source.suffix], source]
-    program.parent.mkdir(exist_ok=True)
+    program.parent.mkdir(parents=True, exist_ok=True)
     with open(program.with_suffix(".lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         changed = max(path.stat().st_mtime for path in [source, *(rig.ROOT / "client" / name).rglob(f"*{source.suffix}")])
