@@ -172,7 +172,7 @@ awk '/^```sh run/ { on = 1; next } /^```/ { on = 0 } on' docs/operations/users.m
 [ "$(wc -l <"$scratch/page/blocks")" -ge 11 ] || fail 'docs/operations/users.md has lost its blocks'
 (cd "$scratch/page" && PATH=$build:$PATH bash -e blocks) >"$scratch/out" 2>&1 || fail "a block failed: $(tail -n 3 "$scratch/out")"
 export KATHIKON_TOKEN_FILE=$scratch/page/admin.token
-[ "$(row '[.users[] | [.name, (.tokens | length)]]')" = '[["admin",1],["anonymous",0],["ci",1],["mailer",1],["wall",1]]' ] ||
+[ "$(row '[.users[] | [.name, (.tokens | length)]]')" = '[["admin",1],["anonymous",0],["ci",1],["mailer",1],["oncall",1],["wall",1]]' ] ||
   fail "the page leaves: $(row .)"
 passed 'the commands of docs/operations/users.md'
 
@@ -213,7 +213,7 @@ passed 'a worker follows its user'
 cat "$scratch"/page/*.token "$scratch"/{admin,mailer,store,second} | cut -c 5- >"$scratch/secrets"
 [ "$(grep -c . "$scratch/secrets")" -ge 8 ] || fail 'there are no tokens to look for'
 found=$(grep -rlFf "$scratch/secrets" "$scratch" | sed "s|^$scratch/||" | LC_ALL=C sort | paste -sd ' ')
-[ "$found" = 'admin mailer page/admin.token page/ci.token page/mailer.token page/wall.token second secrets store' ] ||
+[ "$found" = 'admin mailer page/admin.token page/ci.token page/mailer.token page/oncall.token page/wall.token second secrets store' ] ||
   fail "tokens are found in: $found"
 passed 'tokens are found in their files alone'
 
