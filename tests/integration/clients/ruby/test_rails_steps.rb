@@ -224,6 +224,23 @@ class RailsStepsTest < Minitest::Test
     end
   end
 
+  def test_job_iteration_gets_a_successor_only_if_the_lease_has_survived_an_outage
+    { false => [:successor], true => [:retry] }.each do |is_lost, expected|
+      runs = []
+      BlockJob.block = proc do |options|
+        job = Kathikon.current
+        next unless options
+        next runs.push(cursor ? :successor : :retry).size if cursor || job.attempt > 1
+        Kathikon.client.request("POST", "/v1/jobs/#{job.id}/fail", { token: job.token, reason: "lost", retry_in_ms: 1 }) if is_lost
+        job.stop("lost", presumed: true)
+        self.cursor = options["seen"] = 7
+        retry_job if Kathikon::ActiveJobs::IterationAdapter.call
+      end
+      working(concurrency: 1) { [{}, nil].each { |options| record(BlockJob.perform_later(options)) } } # the second job runs last
+      assert_equal expected, runs
+    end
+  end
+
   def test_a_change_also_drops_the_unmarked_steps_that_the_last_attempt_skipped
     [client, client_rejecting(/PATCH/, 403)].each do |worker_client|
       sent = []
