@@ -122,10 +122,13 @@ static size_t offset_of(const struct authorization *a, const uint8_t *place)
     return (size_t)(place - a->command->bytes.data);
 }
 
+/* Resolves the dependencies of a new job. The `operate` permission does not count, because a worker
+ * would pass their hidden results to a job that the caller controls. */
 static enum kth_status option_jobs(struct authorization *a, uint8_t verbs, struct slice value,
                                    struct error *err)
 {
     enum kth_status status = KTH_OK;
+    verbs &= (uint8_t)~COMMAND_VERB_OPERATE;
     for (size_t at = 1; status == KTH_OK && at < value.size; at += sizeof(struct kth_id)) {
         status = on_id(a, job_as(RESOLVE_REFERENCE, verbs), offset_of(a, value.data + at), err);
     }

@@ -71,6 +71,12 @@ class HttpTest(PlantedTest):
             for accepts_hidden in (False, True):
                 self.assertEqual(good(ask(token, "GET", path, accepts_hidden=accepts_hidden))[key], MARKER + key)
 
+    def test_a_hidden_result_cannot_become_the_input_of_a_readable_job(self):
+        def depend_on(job):
+            return ask(MAILER, "POST", "/v1/jobs", {"worker": "receipt", "queue": "mail.out", "after": [job]})
+        good(depend_on(self.dependent))
+        self.assertEqual(depend_on(self.done).status, 404)
+
     def test_a_bulk_retry_needs_no_header(self):
         good(ask(ONCALL, "POST", "/v1/jobs/retry", {"where": {"state": "discarded"}}, accepts_hidden=False))
         self.assertEqual(admin("GET", "jobs/" + self.dead)["state"], "available")
