@@ -1,5 +1,6 @@
 /* test_schedule.c - Tests that each occurrence creates one job, however many leaders propose it. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/support/test.h"
@@ -462,7 +463,8 @@ static void poll_for_an_hour(struct fixture *fx)
 /* The settings are those of the example in docs/guides/scheduling.md. */
 TEST(a_schedule_that_runs_every_second_keeps_a_constant_state_size)
 {
-    const uint64_t hours = 6;
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread. */
+    const uint64_t hours = getenv("KTH_FULL_YEAR") != NULL ? 366 * 24 : 6;
     const struct command_queue_set queue = {
         .queue = slice_text("default"),
         .mask = KTH_QUEUE_MAX_ATTEMPTS | KTH_QUEUE_COMPLETED | KTH_QUEUE_DISCARDED,
