@@ -17,11 +17,17 @@ static void route(struct request *request, const struct command *command)
 
 /* ---- Held requests ---- */
 
+/* Returns a held request's share of server->memory. Large commands have their own limit. */
+static size_t memory_of(const struct request *request)
+{
+    return request->ticket.size > 0 ? 0 : request->byte_count;
+}
+
 /* Returns the bytes of a held request, which the caller must free. */
 static uint8_t *take_bytes(struct request *request)
 {
     uint8_t *bytes = request->bytes;
-    request->connection->server->memory -= request->byte_count;
+    request->connection->server->memory -= memory_of(request);
     request->bytes = NULL;
     request->byte_count = 0;
     return bytes;
@@ -36,8 +42,8 @@ static void hold(struct request *request, struct slice bytes)
 {
     struct server *server = request->connection->server;
     struct gate_ticket *ticket = &request->ticket;
-    if (ticket->size > 0 && server->gate.waiting_bytes >= ADMISSION_HELD_BYTES_MAX &&
-        !ring_is_empty(&ticket->flow->waiting)) {
+    uint32_t reserve = ring_is_empty(&ticket->flow->waiting) ? ADMISSION_RESERVE_BYTES : 0;
+    if (ticket->size > 0 && server->gate.waiting_bytes >= ADMISSION_HELD_BYTES_MAX + reserve) {
         request_fail(request, KTH_ERR_OVERLOADED, NULL);
         return;
     }
@@ -51,7 +57,7 @@ static void hold(struct request *request, struct slice bytes)
     request->byte_count = bytes.size;
     request->state = REQUEST_HELD;
     request->recall = drop_bytes;
-    server->memory += bytes.size;
+    server->memory += memory_of(request);
     server_wake(server);
 }
 

@@ -12,8 +12,10 @@
 
 #include "rpc/server/requests.h"
 
-/* Beyond this, a large command gets KTH_ERR_OVERLOADED unless its flow is empty. */
+/* Beyond this, a large command gets KTH_ERR_OVERLOADED. If its flow is empty, it may also use the
+ * reserve. These bytes do not count toward memory_max, at which the node would reject claims. */
 #define ADMISSION_HELD_BYTES_MAX (80u * 1024 * 1024)
+#define ADMISSION_RESERVE_BYTES  (16u * 1024 * 1024)
 
 struct command;
 

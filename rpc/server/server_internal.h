@@ -53,7 +53,7 @@ struct server {
     uint64_t rights_index;
     uint32_t rejecting;      /* Connections that were accepted only to be rejected. */
     uint32_t request_count;  /* Outstanding requests of all connections. */
-    uint64_t memory;         /* Bytes in connection buffers and in parked or held requests. */
+    uint64_t memory;         /* Bytes in connection buffers, parked and small held requests. */
     uint64_t evicted_ms;     /* Event-loop time of the last eviction check. */
     uint64_t quiet_until_ms; /* Until then, connections that exceed a limit are not logged. */
     struct server_stats stats;

@@ -228,7 +228,8 @@ static void submit(struct ndjson_group *group)
     call->done = on_group;
     call->from = lines->line.request->client;
     call->deadline_ms = os_now_ms() + lines->timeout_ms;
-    api_keep_order(lines->line.request, call);
+    /* Ordered commands queue behind all other uploads, which a lone last command need not do. */
+    if (!lines->ended || lines->sent > 0) api_keep_order(lines->line.request, call);
     lines->sent++;
     if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->upstream, false)) {
         return;

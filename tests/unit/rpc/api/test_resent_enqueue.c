@@ -1,4 +1,4 @@
-/* test_resent_enqueue.c - Tests the response to an enqueue that the API has sent to the node twice.
+/* test_resent_enqueue.c - Tests an enqueue that the API has sent to the node twice.
  *
  * The fake node closes the connection on the first attempt, and reports on the second attempt that
  * the job exists. */
@@ -115,7 +115,7 @@ static const char *receive(int fd)
 /* Checks that the response has @status, and returns the response. */
 static const char *post(const char *path, const char *headers, const char *body, unsigned status)
 {
-    char text[512];
+    static char text[16384];
     int size = snprintf(text, sizeof text,
                         "POST %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
                         "%sContent-Length: %zu\r\n\r\n%s",
@@ -159,6 +159,20 @@ TEST(only_the_lines_with_a_generated_id_are_new)
     const char *lines = JOB "\n" JOB_WITH_ID "\n" JOB "\n";
     (void)find(post("/v1/jobs", NDJSON, lines, 200), "\"new\":2,\"exists\":1");
     (void)find(post("/v1/jobs", NDJSON KEY, lines, 200), "\"new\":0,\"exists\":3");
+}
+
+TEST(lines_that_fit_in_one_command_do_not_queue_behind_other_uploads)
+{
+    char lines[500][sizeof JOB];
+    for (size_t i = 0; i < 500; i++) {
+        memcpy(lines[i], JOB, sizeof JOB);
+        if (i > 0) lines[i - 1][sizeof JOB - 1] = '\n';
+    }
+    (void)post("/v1/jobs", NDJSON, (const char *)lines, 200);
+    fake_server_stop(node);
+    const struct fake_request *last = &node->requests[node->request_count - 1];
+    assert_true(last->size >= FRAME_LARGE_BYTES);
+    assert_int_equal(last->flags, FRAME_FLAG_UNORDERED);
 }
 
 EACH_TEST_WITH(start, stop)

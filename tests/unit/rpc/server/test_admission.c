@@ -264,4 +264,33 @@ TEST(a_full_gate_rejects_only_clients_that_are_already_waiting)
     RIG_WAIT(heavy_held(LEADER) == held_max + 1);
 }
 
+TEST(many_connections_cannot_exceed_the_reserve)
+{
+    const uint64_t held_max = (ADMISSION_HELD_BYTES_MAX + ADMISSION_RESERVE_BYTES) / HEAVY + 1;
+    (void)overload(LEADER, 0);
+    for (uint64_t held = 2; held <= held_max; held++) {
+        enqueue(client_greet(LEADER), 1, HEAVY, 0);
+        RIG_WAIT(heavy_held(LEADER) == held);
+    }
+    struct client *last = client_greet(LEADER);
+    enqueue(last, 1, HEAVY, 0);
+    expect_error(last, FRAME_ERROR, 1, KTH_ERR_OVERLOADED, "");
+}
+
+TEST_ALONE(held_commands_leave_the_connections_their_memory)
+{
+    (void)rig_setup(state);
+    rig.nodes[LEADER].options.memory_max = UINT64_C(4) * HEAVY;
+    rig_start(LEADER);
+    struct client *client = overload(LEADER, 0);
+    for (uint64_t id = 4; id <= 8; id++) {
+        enqueue(client, id, HEAVY, 0);
+    }
+    RIG_WAIT(heavy_held(LEADER) == 6);
+    enqueue(client_greet(LEADER), 9, SMALL, 0);
+    RIG_WAIT(leader->pending_count == 3);
+    expect_log("129345678");
+    (void)rig_teardown(state);
+}
+
 EACH_TEST_WITH(setup, rig_teardown)
