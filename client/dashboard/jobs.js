@@ -170,9 +170,13 @@ function refresh_row(row, {jobs, displaced, whole}) {
   return {...job, args_start: row.args_start, errors: row.errors.length > 0 ? job.errors : []};
 }
 
+const job_with_id = (text, signal) => /^[0-9a-f]{32}$/i.test(text) && get_known(["jobs", text], signal);
+const is_hidden = (queue) => may("operate", queue) && !may("inspect", queue);
+const skips_queues = (where) => Boolean(where.text) && !where.queue && site.queues.some((queue) => is_hidden(queue.name));
+
 // Replaces a text search for a user from whom job contents are hidden. Such a user can still find a job by its id.
 async function look_up(where, signal) {
-  const job = /^[0-9a-f]{32}$/i.test(where.text) && await get_known(["jobs", where.text], signal);
+  const job = await job_with_id(where.text, signal);
   const jobs = job && (where.state || job.state) === job.state ? [{...job, since_at_ms: job.history.at(-1)?.at_ms ?? job.inserted_at_ms}] : [];
   const counts = Object.fromEntries(Object.keys(STATES).map((name) => [name, Number(job?.state === name)]));
   const page = {jobs, counts, whole: true, cursor: null, displaced: [], at_ms: now(), is_lookup: true};
@@ -189,7 +193,8 @@ export default {
   pace_ms: (took_ms) => Math.min(Math.max(2000, REST_FACTOR * took_ms), 60000),
   async load(at, signal) {
     const where = where_of(at);
-    if (where.text && !may("inspect", where.queue) && may("operate", where.queue)) return look_up(where, signal);
+    if (where.text && is_hidden(where.queue)) return look_up(where, signal);
+    if (skips_queues(where) && (await job_with_id(where.text, signal))?.contents_hidden) return look_up(where, signal);
     const is_same = shown === JSON.stringify(where);
     const search = (more) => get(["jobs", "search"],
       {...where, worker: undefined, task: where.worker, order: at.query.order, cursor: at.query.cursor, limit: PAGE, ...more}, signal);
@@ -232,6 +237,7 @@ export default {
       }),
       el("div.pages",
         note(!whole && "The search timed out, so the list is incomplete. Filter by queue to narrow it."),
+        !page.is_lookup && skips_queues(where) && note("The text search skipped the queues that you may not inspect."),
         at.query.cursor && to("First page", ["jobs"], {...at.query, cursor: null}, "button"),
         next_cursor && to("Next page", ["jobs"], {...at.query, cursor: next_cursor}, "button")),
     ];

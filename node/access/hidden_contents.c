@@ -36,7 +36,7 @@ enum kth_status hidden_contents_reject(struct error *err)
 {
     return error_set(err, KTH_ERR_REFUSED,
                      "reading, searching or exporting job contents requires the inspect "
-                     "permission; operate shows jobs without their contents in the dashboard, in "
-                     "the CLI from release 0.7, and with the HTTP header "
+                     "permission; to use operate on jobs without their contents, give no search "
+                     "text, and use the dashboard, a current CLI or the HTTP header "
                      "Kathikon-Accept-Hidden: true");
 }

@@ -2994,7 +2994,7 @@ components:
     ContentsHidden:
       description: |
         Present if the `operate` permission hides the job's arguments, metadata, result and progress note. Only a request with the
-        header `Kathikon-Accept-Hidden: true` gets such jobs
+        header `Kathikon-Accept-Hidden: true` gets such jobs, or selects them with a filter
       type: boolean
     JobFacts:
       allOf: [{$ref: '#/components/schemas/Options'}]

@@ -1,11 +1,14 @@
 #include "client/cli/search/scan.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/search/queue_walk.h"
 #include "client/lib/core/client.h"
+#include "raft_fsm/base/text.h"
 
 #define PAGES_PER_NOTICE 50u
 
@@ -29,6 +32,56 @@ static bool shows_progress(const struct scan *scan)
     return scan->end_page == NULL && scan->pages >= PAGES_PER_NOTICE && isatty(STDERR_FILENO) == 1;
 }
 
+/* ---- Queues with hidden contents ---- */
+
+/* Returns the text that the cluster searches for. */
+static struct slice query_text(const struct scan *scan)
+{
+    return scan->is_hidden ? slice_of(NULL, 0) : filter_text(&scan->filter);
+}
+
+/* Returns true if @text is empty, or can be part of an id. */
+static bool can_match_hidden(struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (isxdigit(text.data[i]) == 0) return false;
+    }
+    return text.size == 0 || (text.size >= KTH_FIND_ID_MIN && text.size < KTH_ID_TEXT_SIZE);
+}
+
+static bool matches(const struct scan *scan, const struct kth_job *job)
+{
+    char id[KTH_ID_TEXT_SIZE];
+    if (!filter_may_match(&scan->filter, job)) return false;
+    if (!scan->is_hidden || scan->filter.by.text.size == 0) return true;
+    kth_id_format(&job->id, id);
+    return text_contains_nocase(slice_text(id), scan->filter.by.text);
+}
+
+/* Fails if the user may inspect no queue at all. */
+static enum kth_status check_inspects_any(struct kth_client *client)
+{
+    struct call call;
+    client_query(client, &call);
+    call.accepts_hidden = false;
+    command_encode_inspectable_queues(&call.command, &(struct query_page){.limit = 1});
+    enum kth_status status = client_request(client, &call);
+    call_release(&call);
+    return status;
+}
+
+static void warn_of_hidden(struct scan *scan, struct slice queue)
+{
+    const struct slice text = scan->filter.by.text;
+    if (text.size == 0 || scan->has_warned) return;
+    scan->has_warned = true;
+    cli_message("the text search %s the queues that you may not inspect, such as '%.*s'",
+                can_match_hidden(text) ? "compared only ids in" : "skipped", (int)queue.size,
+                (const char *)queue.data);
+}
+
+/* ---- Scanning ---- */
+
 /* Returns true if the scan needs QUERY_FIND. QUERY_SEARCH is cheaper, because the leader reads no
  * arguments from its disk. */
 static bool needs_find(const struct scan *scan)
@@ -46,20 +99,20 @@ static bool take_page(struct scan *scan, struct slice body, struct position *pos
     for (; count > 0; count--) {
         const struct slice record = read_slice32(&page);
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
-        if (filter_may_match(&scan->filter, &job)) scan->take(scan->context, &job, record);
+        if (matches(scan, &job)) scan->take(scan->context, &job, record);
     }
     if (needs_find(scan)) (void)read_u32(&page); /* Skips the number of matches. */
     return position_read(position, &page);
 }
 
-static enum kth_status scan_page(struct scan *scan, struct slice queue, uint8_t state,
-                                 struct position *position)
+static enum kth_status scan_page(struct scan *scan, struct slice queue, struct position *position)
 {
     struct call call;
     struct query_find query = {.search = scan->filter.by};
     query.search.queue = queue;
-    query.search.state = state;
-    query.search.text = filter_text(&scan->filter);
+    query.search.state = scan->state;
+    query.search.text = query_text(scan);
+    if (scan->is_hidden) query.search.deep = false;
     query.search.limit = scan->page_size;
     query.search.cursor = slice_of(position->cursor, position->size);
     client_query(scan->client, &call);
@@ -77,57 +130,53 @@ static enum kth_status scan_page(struct scan *scan, struct slice queue, uint8_t 
     return status;
 }
 
-static enum kth_status scan_queue(struct scan *scan, struct slice queue, uint8_t state)
+/* Replaces the first page of @queue after the cluster has refused to search it for a text. */
+static enum kth_status scan_hidden(struct scan *scan, struct slice queue, struct position *position)
+{
+    enum kth_status status = KTH_ERR_REFUSED;
+    scan->is_hidden = true;
+    if (can_match_hidden(scan->filter.by.text)) {
+        status = scan_page(scan, queue, position);
+    } else if (scan->filter.by.queue.size == 0) {
+        status = check_inspects_any(scan->client);
+    }
+    if (status == KTH_OK) warn_of_hidden(scan, queue);
+    return status;
+}
+
+static enum kth_status scan_queue(struct scan *scan, struct slice queue)
 {
     struct position position = {.size = 0};
     enum kth_status status;
+    scan->is_hidden = false;
     do {
-        status = scan_page(scan, queue, state, &position);
+        status = scan_page(scan, queue, &position);
+        if (status == KTH_ERR_REFUSED && position.size == 0 && query_text(scan).size > 0) {
+            status = scan_hidden(scan, queue, &position);
+        }
         bool has_existed = scan->pages++ > 0 || scan->filter.by.queue.size == 0;
         if (status == KTH_ERR_NOT_FOUND && has_existed) return KTH_OK;
         if (status == KTH_OK && scan->end_page != NULL) status = scan->end_page(scan->context);
         if (scan->pages % PAGES_PER_NOTICE == 0 && shows_progress(scan)) {
             (void)fprintf(stderr, "\r\033[Ksearching the %s jobs (page %" PRIu64 ")",
-                          kth_job_state_text(state), scan->pages);
+                          kth_job_state_text(scan->state), scan->pages);
         }
     } while (status == KTH_OK && position.size > 0);
     return status;
 }
 
-/* Scans the queues of the page at @position. */
-static enum kth_status scan_queues(struct scan *scan, uint8_t state, struct position *position)
+static enum kth_status visit_queue(void *scan, const struct queue_row *queue)
 {
-    const struct query_page query = {.limit = KTH_PAGE_MAX,
-                                     .cursor = slice_of(position->cursor, position->size)};
-    struct call call;
-    struct reader page;
-    struct queue_row row;
-    client_query(scan->client, &call);
-    if (filter_text(&scan->filter).size > 0) call.accepts_hidden = false;
-    command_encode_inspectable_queues(&call.command, &query);
-    enum kth_status status = client_request(scan->client, &call);
-    reader_init(&page, call.body);
-    uint16_t left = read_u16(&page);
-    for (; status == KTH_OK && left > 0 && queue_row_next(&page, &row); left--) {
-        if (row.counts[state] > 0) status = scan_queue(scan, row.name, state);
-    }
-    if (status == KTH_OK && (left > 0 || !position_read(position, &page))) {
-        status = client_fail_format(scan->client, "a list of queues");
-    }
-    call_release(&call);
-    return status;
+    return scan_queue(scan, queue->name);
 }
 
 enum kth_status scan_state(struct scan *scan, uint8_t state)
 {
     const struct slice queue = scan->filter.by.queue;
-    struct position position = {.size = 0};
-    enum kth_status status;
     if ((scan->filter.states >> state & 1) == 0) return KTH_OK;
-    do {
-        status =
-            queue.size > 0 ? scan_queue(scan, queue, state) : scan_queues(scan, state, &position);
-    } while (status == KTH_OK && position.size > 0);
+    scan->state = state;
+    enum kth_status status = queue.size > 0 ? scan_queue(scan, queue)
+                                            : queue_walk(scan->client, state, visit_queue, scan);
     if (shows_progress(scan)) (void)fputs("\r\033[K", stderr);
     return status;
 }

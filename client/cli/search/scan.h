@@ -1,4 +1,5 @@
-/* scan.h - Visits the jobs that match a filter, in every queue that the user may inspect.
+/* scan.h - Visits the jobs that match a filter, in every queue that the user may inspect or
+ * operate. Without `inspect`, a text matches only ids, and the scan prints a warning.
  *
  * A scan holds one page of queues and one page of jobs, so its memory does not depend on the number
  * of jobs. It is not a snapshot, so a job that changes meanwhile can be missed or visited twice. */
@@ -18,7 +19,11 @@ struct scan {
     /* Runs after each page, and stops the scan by returning an error. If it is NULL, a slow scan
      * shows its progress on a terminal instead. */
     enum kth_status (*end_page)(void *context);
-    uint64_t pages; /* Set by the scan. */
+    /* Set by the scan. */
+    uint64_t pages;
+    uint8_t state;
+    bool is_hidden; /* The cluster does not search the current queue for a text. */
+    bool has_warned;
 };
 
 /* Visits the matches in @state, unless the filter excludes that state. On failure, returns the status

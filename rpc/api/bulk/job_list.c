@@ -276,8 +276,9 @@ bool job_list_set(struct list *list, const struct job_filter *filter)
 {
     struct scan_position position;
     struct call *call = &list->request->upstream.call;
-    /* Bulk actions and lists of errors return no jobs, but a text filter needs the contents. */
-    if (list->take_job != NULL || list->take_error != NULL) call->accepts_hidden = true;
+    /* A list of errors has no jobs, but a text filter needs the contents. A bulk action follows the
+     * request's header, so that it selects the same jobs as the client's listing. */
+    if (list->take_error != NULL) call->accepts_hidden = true;
     if (filter->by.text.size > 0) call->accepts_hidden = false;
     list->jobs = *filter;
     bool is_one =

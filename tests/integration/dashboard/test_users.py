@@ -1,5 +1,6 @@
 """An admin turns on access control. A user who can inspect only one queue sees no other data and no forbidden actions."""
 import http.server
+import json
 import re
 import threading
 import urllib.error
@@ -11,6 +12,12 @@ PAGES = ("", "queues", "queues/mail", "jobs?state=discarded", "tasks", "errors",
 READS = {"Refresh", "Pause updates"}  # Buttons that change nothing. BUTTONS already skips sorting and row expansion.
 BUTTONS = """return Array.from(document.querySelectorAll('main button:not(.by, .unfold), main a.button, main input[type=checkbox]'),
   (one) => one.getAttribute('aria-label') || one.innerText)"""
+
+
+def sqs(action, **members):
+    request = urllib.request.Request(CLUB, json.dumps(members).encode(), {"X-Amz-Target": "AmazonSQS." + action})
+    with urllib.request.urlopen(request) as response:
+        return json.load(response)
 
 
 class UsersTest(BrowserTest):
@@ -81,7 +88,7 @@ class UsersTest(BrowserTest):
         self.until_text("100% of 20 attempts failed")
         self.assertEqual(re.findall("[A-Z][a-z]+", self.find("#menu").text), ["Now", "Queues", "Tasks", "Workers", "Cluster", "Users"])
         for page, names in self.walk(("queues", "queues/mail", "tasks", "tasks/mail.send", "workers", "cluster", "users", "")):
-            self.assertLessEqual(names, {"View mail", "View pay", "View users"}, page)
+            self.assertLessEqual(names, {"View mail", "View pay", "View refunds", "View users"}, page)
             self.assertNotIn("is down", self.text(), page)
             self.assertNotRegex(self.js("return Array.from(document.links).join()"), "#/(jobs|errors|schedules|batches|events)", page)
             if PICTURES:
@@ -109,6 +116,17 @@ class UsersTest(BrowserTest):
         self.check("operator-job")
         self.button("Sign out oncall").click()
 
+    def look_with_mixed_permissions(self, token: str, message: str) -> None:
+        """A hidden SQS message shows its task name, and only its id finds it."""
+        self.sign_in("mix", token)
+        for page in ("jobs?queue=refunds", "jobs/" + message, "jobs?text=" + message):
+            self.open(CLUB, page)
+            self.until(lambda: "RefundJob" in self.text() and "Hidden" in self.text())
+            self.assertNotIn("card-4242", self.text(), page)
+        self.open(CLUB, "jobs?text=card")
+        self.until_text("skipped the queues that you may not inspect")
+        self.button("Sign out mix").click()
+
     def test_users_are_turned_on_and_one_who_reads_a_queue_sees_that_alone(self):
         for queue in ("pay", "mail"):
             ask(CLUB, "POST", "jobs", [{"worker": queue + ".send", "queue": queue, "args": "card-4242"}] * 21)
@@ -120,13 +138,16 @@ class UsersTest(BrowserTest):
         batch = ask(CLUB, "POST", "batches", {"job": {"worker": "mail.done", "queue": "mail"}})["id"]
         ask(CLUB, "POST", "jobs", [{"worker": queue + ".member", "queue": queue, "batch": batch} for queue in ("pay", "mail")])
         ask(CLUB, "POST", "jobs/cancel", {"where": {"batch": batch}})
+        message = sqs("SendMessage", QueueUrl=sqs("CreateQueue", QueueName="refunds")["QueueUrl"],
+                      MessageBody='{"job_class": "RefundJob", "arguments": ["card-4242"]}')["MessageId"].replace("-", "")
         pages = PAGES + ("jobs/" + job["id"], "batches/" + batch)
         self.screen(1440, "light")
         self.open(CLUB, "users")
         self.until_text("Access control is off")
         self.assertNotIn("Sign in", self.js("return document.body.innerText"))
         tokens = {}
-        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail"), ("wall", "monitor:*"), ("oncall", "operate,enqueue:mail")):
+        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail"), ("wall", "monitor:*"), ("oncall", "operate,enqueue:mail"),
+                             ("mix", "operate:refunds\ninspect:mail")):
             self.button("New user…").click()
             self.fill(name=name, lines=rights)
             tokens[name] = self.keep_token()
@@ -158,6 +179,7 @@ class UsersTest(BrowserTest):
 
         self.look_as_monitor(tokens["wall"])
         self.look_as_operator(tokens["oncall"], pages, job["id"])
+        self.look_with_mixed_permissions(tokens["mix"], message)
         self.sign_in("reader", tokens["reader"])
         self.until_text("Queue mail is paused.")
         self.until_text("Queue mail is failing: 100% of 20 attempts failed in the last 5 min. Latest error: “mail is down”.")

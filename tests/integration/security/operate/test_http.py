@@ -77,8 +77,11 @@ class HttpTest(PlantedTest):
         good(depend_on(self.dependent))
         self.assertEqual(depend_on(self.done).status, 404)
 
-    def test_a_bulk_retry_needs_no_header(self):
-        good(ask(ONCALL, "POST", "/v1/jobs/retry", {"where": {"state": "discarded"}}, accepts_hidden=False))
+    def test_a_filter_selects_only_the_jobs_that_the_client_lists(self):
+        retry = ("POST", "/v1/jobs/retry", {"where": {"state": "discarded", "tag": "eu"}})
+        self.assertEqual(good(ask(MAILER, *retry, accepts_hidden=False))["done"], 0)
+        self.assertEqual(ask(ONCALL, *retry, accepts_hidden=False).status, 403)
+        good(ask(ONCALL, *retry))
         self.assertEqual(admin("GET", "jobs/" + self.dead)["state"], "available")
 
     def test_right_and_wrong_guesses_get_equal_responses(self):

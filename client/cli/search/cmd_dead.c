@@ -6,7 +6,9 @@
 #include "client/cli/jobs/job_pages.h"
 #include "client/cli/jobs/timed_keys.h"
 #include "client/cli/output.h"
+#include "client/cli/search/queue_walk.h"
 #include "client/lib/core/client.h"
+#include "raft_fsm/base/limits.h"
 
 #define LIMIT_DEFAULT 100u
 #define LIMIT_MAX     1000u
@@ -86,6 +88,13 @@ static int list_all(struct cli *cli, const struct dead *dead)
     return code;
 }
 
+static enum kth_status count_queue(void *context, const struct queue_row *queue)
+{
+    uint64_t *count = context;
+    *count += queue->counts[KTH_JOB_DISCARDED];
+    return KTH_OK;
+}
+
 /* Counts the discarded jobs in the filter's queue, or in all queues, as an upper bound for the
  * number of matches. Returns an exit code. */
 static int count_discarded(struct cli *cli, const struct dead *dead, uint64_t *count_out)
@@ -100,44 +109,88 @@ static int count_discarded(struct cli *cli, const struct dead *dead, uint64_t *c
     } else {
         status = kth_stats(cli->client, &stats);
         if (status == KTH_OK) *count_out = stats.counts[KTH_JOB_DISCARDED];
+        if (status == KTH_ERR_REFUSED && dead->retry) {
+            *count_out = 0;
+            status = queue_walk(cli->client, KTH_JOB_DISCARDED, count_queue, count_out);
+        }
     }
     return status == KTH_OK ? CLI_OK : cli_failed(cli, "dead", status);
 }
 
-static int run_all(struct cli *cli, const struct dead *dead)
+struct progress {
+    struct cli *cli;
+    const struct dead *dead;
+    uint64_t done;
+    int code; /* The exit code, which reports a refused queue. */
+};
+
+static enum kth_status run_filter(struct progress *progress, const struct dead *dead)
 {
     struct kth_dead_run run;
+    kth_dead_run_init(&run);
+    run.action = dead->retry ? KTH_DEAD_RETRY : KTH_DEAD_DELETE;
+    run.keep_attempts = dead->keep_attempts;
+    run.filter = dead->filter;
+    do {
+        enum kth_status status = client_dead_run(progress->cli->client, &run, dead->group);
+        if (status != KTH_OK) return status;
+        progress->done += run.done;
+    } while (run.more);
+    return KTH_OK;
+}
+
+/* Handles one queue for a user whose permissions do not cover all queues. A queue that the user may
+ * only inspect is an error if it has matches, but does not stop the command. */
+static enum kth_status run_queue(void *context, const struct queue_row *queue)
+{
+    struct progress *progress = context;
+    struct dead dead = *progress->dead;
+    struct job_pages found = {.cursor = NULL};
+    char name[KTH_QUEUE_NAME_MAX + 1];
+    (void)snprintf(name, sizeof name, "%.*s", (int)queue->name.size,
+                   (const char *)queue->name.data);
+    dead.filter.queue = name;
+    enum kth_status status = run_filter(progress, &dead);
+    if (status != KTH_ERR_REFUSED) return status;
+    status = job_pages_fetch(progress->cli, dead_page, &dead, 1, &found);
+    if (status != KTH_OK) return status;
+    if (found.count > 0 || found.cursor != NULL) {
+        cli_message("skipped the queue '%s', because you may not manage or operate it", name);
+        progress->code = CLI_REFUSED;
+    }
+    job_pages_free(&found);
+    return KTH_OK;
+}
+
+static int run_all(struct cli *cli, const struct dead *dead)
+{
+    struct progress progress = {.cli = cli, .dead = dead, .code = CLI_OK};
     bool retry = dead->retry;
     const char *verb = retry ? "retried" : "deleted";
     uint64_t count = 0;
-    uint64_t done = 0;
     int code = count_discarded(cli, dead, &count);
     if (code == CLI_OK && !retry) code = timed_keys_check_pages(cli, dead_page, dead);
     if (code != CLI_OK) return code;
     code = cli_confirm(cli, "up to %" PRIu64 " discarded jobs that match the filter will be %s",
                        count, verb);
     if (code != CLI_OK) return code;
-    kth_dead_run_init(&run);
-    run.action = retry ? KTH_DEAD_RETRY : KTH_DEAD_DELETE;
-    run.keep_attempts = dead->keep_attempts;
-    run.filter = dead->filter;
-    do {
-        enum kth_status status = client_dead_run(cli->client, &run, dead->group);
-        if (status != KTH_OK) {
-            cli_message("%" PRIu64
-                        " jobs were %s before the following error; repeat the command to continue",
-                        done, verb);
-            return cli_failed(cli, "dead", status);
-        }
-        done += run.done;
-    } while (run.more);
+    enum kth_status status = run_filter(&progress, dead);
+    if (status == KTH_ERR_REFUSED && retry && dead->filter.queue == NULL && progress.done == 0) {
+        status = queue_walk(cli->client, KTH_JOB_DISCARDED, run_queue, &progress);
+    }
+    if (status != KTH_OK) {
+        cli_message("%" PRIu64
+                    " jobs were %s before the following error; repeat the command to continue",
+                    progress.done, verb);
+        return cli_failed(cli, "dead", status);
+    }
     if (cli->json) {
         output_open();
-        output_number(verb, done);
-        return output_close() ? CLI_OK : CLI_REFUSED;
+        output_number(verb, progress.done);
+        return output_close() ? progress.code : CLI_REFUSED;
     }
-    (void)printf("%" PRIu64 " %s\n", done, verb);
-    return CLI_OK;
+    (void)printf("%" PRIu64 " %s\n", progress.done, verb);
+    return progress.code;
 }
 
 static struct dead given = {.limit = LIMIT_DEFAULT};
