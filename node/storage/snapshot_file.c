@@ -196,6 +196,7 @@ enum kth_status snapshot_reader_damaged(const struct snapshot_reader *reader, co
 
 static enum kth_status header_read(struct snapshot_reader *reader, struct error *err)
 {
+    static const uint8_t rclone_magic[] = {'R', 'C', 'L', 'O', 'N', 'E', 0, 0};
     uint8_t header[SNAPSHOT_HEADER_BYTES];
     const struct disk_ops *ops = reader->disk->ops;
     uint64_t size = 0;
@@ -206,6 +207,11 @@ static enum kth_status header_read(struct snapshot_reader *reader, struct error 
     }
     status = ops->read(reader->file, 0, header, sizeof(header), err);
     if (status != KTH_OK) return status;
+    if (memcmp(header, rclone_magic, sizeof(rclone_magic)) == 0) {
+        return error_set(err, KTH_ERR_CORRUPT,
+                         "'%s' is still encrypted: download it through its rclone crypt remote",
+                         reader->name);
+    }
     status = snapshot_header_decode(header, &reader->meta);
     if (status == KTH_ERR_VERSION) {
         return error_set(

@@ -175,6 +175,7 @@ download() {
 download "RCLONE_CONFIG_ENCRYPTED_PASSWORD=$(sh -c "$generate")" && fail 'a wrong password downloads the backup'
 expect_text out 'no backup found'
 download || fail "cannot download the encrypted backup: $(cat out)"
+[ "$(stat -c %a machine/backup.kth)" = 600 ] || fail 'other users can read the decrypted backup'
 cluster_make machine 1
 kathikond_alone --config machine/1.conf --restore machine/backup.kth >out 2>&1 || fail "the restore failed: $(cat out)"
 cluster_start machine 1

@@ -58,6 +58,9 @@ for broken in damaged cut; do
   "$kathikond" --verify "$scratch/$broken" >"$scratch/out" 2>&1 && fail "a $broken backup is called sound"
   expect_text "$scratch/out" 'use another backup'
 done
+printf 'RCLONE\0\0%5000s' '' >"$scratch/encrypted"
+"$kathikond" --verify "$scratch/encrypted" >"$scratch/out" 2>&1 && fail 'an encrypted backup is called intact'
+expect_text "$scratch/out" 'still encrypted'
 passed 'a damaged backup is known as one'
 
 # ---- By themselves: the newest are kept, and a failure is seen ----
