@@ -109,6 +109,7 @@ expect_kept '*.kth' 2017 2018 2019 2021 2022 new
 expect_kept '.*.0123456789abcdef' 2018 2019 2022
 expect_text "$scratch/out" "keeping 4 backup(s) of other or unknown clusters in addition to 2 of cluster $cluster"
 passed 'backups of other or unknown clusters are kept and reported'
+rm "$scratch"/kept/*.kth # The next backup would have the same name within one second.
 mkdir "$scratch/killed"
 printf '#!/bin/sh\nkill -KILL $$\n' >"$scratch/killed/kathikond" && chmod +x "$scratch/killed/kathikond"
 build=$scratch/killed:$build keep "$nodes_old" $((30 * factor))s && fail 'a backup succeeds without its verification'
