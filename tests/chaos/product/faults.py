@@ -8,8 +8,11 @@ import signal
 import time
 
 import api
+import slow_disks
 from api import NODES
+from producers import Http
 from user import User
+from waiting import spawn
 
 
 def crash(run, nodes, hang_s, down_s):
@@ -99,8 +102,32 @@ def fill_disks(run):
     run.history.full_disks.append([start, run.cluster.now_ms()])
 
 
+def flood(run):
+    """Producers send large jobs much faster than the disks can store them. In half of the floods, the leader also dies."""
+    def produce(user):
+        user.producer = Http()
+        job = user.job("bulk", size=user.random.choice([30_000, 400_000, 400_000]), args={"failures": 0})
+        for _ in range(2):  # A repeated enqueue loads the log, but does not fill the cluster.
+            user.send([job])
+
+    users, tasks, victims = [User(run) for _ in range(20)], [], run.random.choice([[], [run.cluster.leader()]])
+
+    def begin():
+        slow_disks.limit(run.directory, 4)
+        tasks.extend(spawn(produce, user) for user in users)
+
+    yield begin
+    time.sleep(run.random.uniform(1, 2))
+    run.cluster.kill(victims)
+    time.sleep(run.random.uniform(1, 3))
+    slow_disks.limit(run.directory, 0)
+    run.cluster.start()
+    for task in tasks:
+        task.result()
+
+
 FAILOVERS = [kill_leader, kill_leader, kill_follower, kill_majority, transfer_leadership, lose_responses, lose_responses]
-ALL = FAILOVERS + [kill_all, lose_disk, kill_agent, fill_disks]
+ALL = FAILOVERS + [kill_all, lose_disk, kill_agent, fill_disks, flood]
 
 # What a fault can wait for in the traffic from clients.
 MOMENTS = {
