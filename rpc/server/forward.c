@@ -276,6 +276,11 @@ static bool too_many_blocking(const struct forward *forward, const struct forwar
            forward->waiting_count >= waiting_max * FORWARD_USER_MAX;
 }
 
+static void clear_unknown_flags(struct request *request, const struct service_leader *leader)
+{
+    if (leader->level < FRAME_UNORDERED_LEVEL) request->flags &= (uint16_t)~FRAME_FLAG_UNORDERED;
+}
+
 /* Sends @request to the leader, or fails it, and returns true. Returns false if there is no leader
  * or no link has free capacity. In the second case, also opens a new link if possible. */
 static bool forward_send(struct forward *forward, struct request *request,
@@ -306,9 +311,7 @@ static bool forward_send(struct forward *forward, struct request *request,
         }
         if (forward_link_has_capacity(link)) {
             if (service->ops->on_forward != NULL) service->ops->on_forward(service, call);
-            if (leader.level < FRAME_UNORDERED_LEVEL) {
-                request->flags &= (uint16_t)~FRAME_FLAG_UNORDERED;
-            }
+            clear_unknown_flags(request, &leader);
             return forward_link_send(link, request, call->command->bytes);
         }
         if (link->state < LINK_READY) connecting = true;

@@ -72,19 +72,29 @@ static void shrink(struct gate *gate, const struct gate_ticket *ticket)
     gate->window -= least(ticket->size / 2, gate->window);
 }
 
+/* Records a latency, and returns how long a command takes without congestion. */
+static uint64_t update_baseline(struct gate_baseline *baseline, uint64_t took_ms, bool is_lone)
+{
+    uint64_t base_ms = took_ms;
+    if (is_lone) baseline->ms[baseline->count++ % GATE_LONE_SAMPLES] = took_ms;
+    for (uint64_t i = 0; i < least(baseline->count, GATE_LONE_SAMPLES); i++) {
+        baseline->ms[i] = least(baseline->ms[i], took_ms); /* A slower one had met a stall. */
+        base_ms = least(base_ms, baseline->ms[i]);
+    }
+    return base_ms;
+}
+
 /* Adjusts the window for a command that took @took_ms. In one round trip, the window can double or
  * halve. */
 static void adapt(struct gate *gate, const struct gate_ticket *ticket, uint64_t took_ms)
 {
     bool is_lone = ticket->bytes_ahead < GATE_HEAVY_BYTES;
     uint64_t delay_ms = most(DELAY_MS_MIN, ticket->bytes_ahead / DELAY_BYTES_PER_MS);
-    uint64_t base_ms = took_ms;
-    gate->usual_ms = (7 * gate->usual_ms + took_ms) / 8;
-    if (is_lone) gate->lone_ms[gate->lone_count++ % GATE_LONE_SAMPLES] = took_ms;
-    for (uint64_t i = 0; i < least(gate->lone_count, GATE_LONE_SAMPLES); i++) {
-        gate->lone_ms[i] = least(gate->lone_ms[i], took_ms); /* A slower one had met a stall. */
-        base_ms = least(base_ms, gate->lone_ms[i]);
+    uint64_t base_ms = update_baseline(&gate->any, took_ms, is_lone);
+    if (ticket->size >= GATE_HEAVY_BYTES && (is_lone || gate->heavy.count > 0)) {
+        base_ms = update_baseline(&gate->heavy, took_ms, is_lone);
     }
+    gate->usual_ms = (7 * gate->usual_ms + took_ms) / 8;
     if (took_ms > base_ms + least(delay_ms, DELAY_MS_MAX)) {
         shrink(gate, ticket);
     } else {

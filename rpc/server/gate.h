@@ -45,6 +45,12 @@ struct gate_ticket {
     struct ring link;
 };
 
+/* The latencies of the latest commands that were almost alone in flight. */
+struct gate_baseline {
+    uint64_t ms[GATE_LONE_SAMPLES];
+    uint64_t count;
+};
+
 struct gate {
     struct ordered_set turns; /* The flows with waiting tickets. */
     uint64_t turn_count;
@@ -53,10 +59,10 @@ struct gate {
     uint64_t window;
     uint64_t light_bytes; /* In flight. */
     uint64_t heavy_bytes;
-    uint64_t lone_ms[GATE_LONE_SAMPLES]; /* The latencies of the latest lone commands. */
-    uint64_t lone_count;
-    uint64_t usual_ms;        /* The smoothed latency of all large commands. */
-    uint64_t closed_until_ms; /* Call gate_next() again at this time. */
+    struct gate_baseline any;
+    struct gate_baseline heavy; /* A heavy command is slower even without congestion. */
+    uint64_t usual_ms;          /* The smoothed latency of all large commands. */
+    uint64_t closed_until_ms;   /* Call gate_next() again at this time. */
 };
 
 void gate_init(struct gate *gate);

@@ -230,6 +230,15 @@ TEST(nothing_waits_without_overload)
     assert_int_equal(seen.waits, 0);
 }
 
+TEST(a_heavy_command_is_not_congested_for_being_slower_than_a_light_one)
+{
+    add_callers(1, (struct caller){.size = 5000});
+    run(1000);
+    world.callers[0].size = MB;
+    run(600);
+    assert_int_equal(world.gate.window, GATE_WINDOW_FIRST);
+}
+
 TEST(the_window_recovers_after_the_leader_has_moved_far_away)
 {
     world.bytes_per_ms = 20000;
