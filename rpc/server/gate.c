@@ -10,6 +10,10 @@
  * flow is often empty for a moment, because its backlog waits at the follower's own gate. */
 #define CATCH_UP_BYTES (4u * 1024 * 1024)
 
+/* An abandoned command closes the gate for at most this long, because a past stall may have inflated
+ * the usual latency, and a closed gate cannot measure it again. */
+#define CLOSED_MS_MAX 1000u
+
 static uint64_t least(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -53,8 +57,8 @@ static bool is_negligible(const struct gate *gate, const struct gate_ticket *tic
 
 static bool fits(const struct gate *gate, const struct gate_ticket *ticket, uint64_t now_ms)
 {
-    if (ticket->size > 0 && now_ms < gate->closed_until_ms) return false;
     if (is_negligible(gate, ticket)) return true;
+    if (now_ms < gate->closed_until_ms) return false;
     if (ticket->size >= GATE_HEAVY_BYTES && gate->heavy_bytes == 0) return true;
     return gate->light_bytes + gate->heavy_bytes + ticket->size <= gate->window;
 }
@@ -196,7 +200,8 @@ void gate_leave(struct gate *gate, struct gate_ticket *ticket, enum gate_outcome
     if (outcome == GATE_ANSWERED) adapt(gate, ticket, now_ms - ticket->since_ms);
     if (outcome == GATE_ABANDONED && gate->waiting_bytes > 0) {
         /* The command still occupies the log, and nothing will report when it is done. */
-        gate->closed_until_ms = most(gate->closed_until_ms, ticket->since_ms + gate->usual_ms);
+        uint64_t done_ms = least(ticket->since_ms + gate->usual_ms, now_ms + CLOSED_MS_MAX);
+        gate->closed_until_ms = most(gate->closed_until_ms, done_ms);
         shrink(gate, ticket);
     }
 }

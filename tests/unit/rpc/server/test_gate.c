@@ -258,6 +258,26 @@ TEST(a_past_stall_does_not_make_fresh_commands_late)
     assert_int_equal(seen.timeouts, 0);
 }
 
+TEST(a_cancellation_after_a_stall_closes_the_gate_only_briefly)
+{
+    world.gate.usual_ms = 20000;
+    add_callers(4, (struct caller){.size = MB, .timeout_ms = 3500});
+    run(STEP_MS);
+    end_request(&world.callers[0], GATE_ABANDONED);
+    run(10000);
+    assert_int_equal(seen.timeouts, 0);
+}
+
+TEST(a_result_does_not_wait_for_abandoned_bulk_commands)
+{
+    struct gate_ticket result = {.flow = &world.flows[1], .size = 10000};
+    world.gate.usual_ms = 500;
+    add_callers(4, (struct caller){.size = MB});
+    run(STEP_MS);
+    end_request(&world.callers[0], GATE_ABANDONED);
+    assert_true(gate_try_pass(&world.gate, &result, world.now_ms));
+}
+
 TEST(flows_get_equal_bytes_whatever_their_callers_and_sizes)
 {
     add_callers(40, (struct caller){.flow = 0, .size = MB});
