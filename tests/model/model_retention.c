@@ -173,7 +173,7 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     shortage.evicts[CLASS_HISTORY] = !has_shares || amount(model, CLASS_HISTORY, is_disk) > share;
     shortage.evicts[CLASS_UNDO] = used > target && amount(model, CLASS_UNDO, is_disk) > share;
     target += amount(model, CLASS_UNDO, is_disk);
-    shortage.evicts[CLASS_DEAD_INPUT] = used > target && inputs > 0;
+    shortage.evicts[CLASS_DEAD_INPUT] = used > target && inputs > (has_shares ? share : 0);
     shortage.evicts[CLASS_KEY] =
         used > target + inputs && (pinned > limit / 16 || (is_disk && shortage.is_severe));
     return shortage;

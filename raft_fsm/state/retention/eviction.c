@@ -46,14 +46,17 @@ static unsigned tiers_above(const struct fsm *fsm, enum usage_measure measure, u
 }
 
 /* Returns the tiers that are spared because they take at most @share. Otherwise, the pins of one
- * queue would cost the other queues all their results and cancelled jobs. History loses
- * its share if the limit @is_near, but a cancelled job may be work that a user is about to retry. */
+ * queue would cost the other queues all their results and cancelled jobs. History and the inputs of
+ * dead letters lose their shares if the limit @is_near, but a cancelled job may be work that a user
+ * is about to retry. */
 static unsigned spared(const struct fsm *fsm, enum usage_measure measure, uint64_t share,
                        bool is_near)
 {
     if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return 0;
-    return (!is_near && fsm->finished[measure][TIER_HISTORY] <= share ? 1u << TIER_HISTORY : 0) |
-           (fsm->finished[measure][TIER_CANCELLED] <= share ? 1u << TIER_CANCELLED : 0);
+    const uint64_t *by_tier = fsm->finished[measure];
+    return (!is_near && by_tier[TIER_HISTORY] <= share ? 1u << TIER_HISTORY : 0) |
+           (!is_near && by_tier[TIER_DEAD_INPUTS] <= share ? 1u << TIER_DEAD_INPUTS : 0) |
+           (by_tier[TIER_CANCELLED] <= share ? 1u << TIER_CANCELLED : 0);
 }
 
 /* Adds what a configured @limit demands. */
