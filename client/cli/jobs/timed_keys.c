@@ -18,6 +18,7 @@ struct removal {
     /* If either is set, the jobs are not deleted at once, but get this retention. */
     uint64_t keep_ms;
     uint32_t keep_count;
+    bool warns_without_jobs; /* Without jobs, nothing shows whether later ones will have keys. */
 };
 
 /* Returns when the period of the job's unique key ends, or 0 if the job has no timed key. */
@@ -76,6 +77,12 @@ static int check(const struct cli *cli, const struct removal *removal)
         enum kth_status status = removal->page(cli->client, removal->filter, KTH_PAGE_MAX,
                                                previous == NULL ? NULL : previous->cursor, &list);
         kth_job_list_free(previous);
+        bool is_empty = status == KTH_ERR_NOT_FOUND || (status == KTH_OK && list->count == 0);
+        if (removal->warns_without_jobs && pages == 0 && is_empty) {
+            cli_message(
+                "warning: if this queue's jobs will have timed unique keys, retain the jobs "
+                "for at least the keys' period and without a count, or duplicates can run");
+        }
         if (status != KTH_OK) return fail_if_unreachable(cli, status);
         for (size_t i = 0; i < list->count && !is_done; i++) {
             is_done = warn_if_affected(removal, &list->jobs[i]);
@@ -136,8 +143,10 @@ int timed_keys_check_retention(const struct cli *cli, const char *queue,
     for (int i = 0; i < 3 && code == CLI_OK; i++) {
         if (ms[i] == 0 && counts[i] == 0) continue;
         const struct kth_job_filter filter = {.queue = queue, .state = KTH_JOB_COMPLETED + i};
-        code = check(
-            cli, &(struct removal){queue_page, &filter, .keep_ms = ms[i], .keep_count = counts[i]});
+        const struct removal removal = {queue_page, &filter, .keep_ms = ms[i],
+                                        .keep_count = counts[i],
+                                        .warns_without_jobs = filter.state == KTH_JOB_COMPLETED};
+        code = check(cli, &removal);
     }
     return code;
 }

@@ -32,6 +32,7 @@ is_silent queues set timed --keep-completed 1d --keep-cancelled 1s
 warns '--keep-completed .* 86400s' queues set timed --keep-completed 23h
 warns 'without a count' queues set timed --keep-completed 2d,100
 is_silent queues set timed --keep-completed default
+warns 'retain the jobs' queues set unused --keep-completed 1s
 passed 'a retention warns if it can end before the keys'
 
 is_silent delete "$id"
