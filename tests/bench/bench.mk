@@ -87,6 +87,10 @@ $(B)/tests/bench/fleet/slow_http.so: tests/bench/fleet/slow_http.c $(STAMP) | $(
 bench-storm: $(PROGRAMS) $(FLEET_LOAD) $(B)/tests/bench/fleet/slow_http.so
 	@$(TEST_ENV) tests/bench/fleet/storm.py $(BENCH_OPTIONS)
 
+# Floods this build and 0.6.0 with bulk enqueues, in about 15 minutes. BENCH_OPTIONS holds the arguments of run.py.
+bench-overload: $(B)/kathikond $(B)/tests/chaos/shim.so
+	@$(TEST_ENV) tests/bench/overload/run.py $(BENCH_OPTIONS)
+
 # Compares the outbox relay with a queue table in the same database. It takes a minute or two.
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh
@@ -101,4 +105,5 @@ bench-results:
 	+@$(MAKE) bench-peers
 	+@$(MAKE) bench-languages
 	+@$(MAKE) bench-fleet BENCH_OPTIONS='--against $(lastword $(RELEASES)) --publish'
+	+@$(MAKE) bench-overload BENCH_OPTIONS=--publish
 	@tests/bench/report.py --publish . $(BENCH_TO)/*.jsonl

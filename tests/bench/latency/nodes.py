@@ -16,7 +16,7 @@ BUILD, ROOT = servers.BUILD, servers.ROOT
 def three_nodes(stack, program, **options):
     """Returns a cluster that has not started yet. Its data is in memory, so the real disk adds no noise."""
     directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-", dir="/dev/shm")))
-    return harness.Cluster(3, directory, program=program, new_session=True, **{"segment_size": "8M", "election_timeout": 3000, **options})
+    return harness.Cluster(3, directory, program=program, **{"new_session": True, "segment_size": "8M", "election_timeout": 3000, **options})
 
 
 def enable_tls(nodes: harness.Cluster, client_certificate: bool = False) -> ssl.SSLContext:
