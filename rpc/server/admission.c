@@ -148,13 +148,17 @@ void admission_enter(struct request *request, const struct command *command)
 {
     struct server *server = request->connection->server;
     struct gate_ticket *ticket = &request->ticket;
-    bool is_large = command->bytes.size >= FRAME_LARGE_BYTES && command_is_write(request->type) &&
-                    !request->blocks;
+    uint64_t now_ms = uv_now(server->options.loop);
+    bool is_write = command_is_write(request->type) && !request->blocks;
+    bool is_large = is_write && command->bytes.size >= FRAME_LARGE_BYTES;
     ticket->size = is_large ? (uint32_t)command->bytes.size : 0;
     ticket->flow = flow_find(request, command, ticket->size);
     ticket->due_ms = request->deadline.due_ms;
-    if (ticket->flow == NULL ||
-        gate_try_pass(&server->gate, ticket, uv_now(server->options.loop))) {
+    /* The leader answers an empty claim without the log. */
+    if (ticket->flow == NULL && is_write && request->type != COMMAND_CLAIM) {
+        gate_bypass(&server->gate, ticket, now_ms);
+    }
+    if (ticket->flow == NULL || gate_try_pass(&server->gate, ticket, now_ms)) {
         route(request, command);
     } else {
         hold(request, command->bytes);

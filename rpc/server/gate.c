@@ -1,10 +1,16 @@
 #include "rpc/server/gate.h"
 
 /* The latency that large commands may add to each other. It grows with the bytes in flight, because
- * a fast cluster needs a deep pipeline, whereas one more command costs a slow cluster much time. */
+ * a fast cluster needs a deep pipeline, whereas one more command costs a slow cluster much time.
+ * It also grows with the distance, because a command that just misses a round trip waits for it. */
 #define DELAY_MS_MIN       50u
 #define DELAY_MS_MAX       250u
 #define DELAY_BYTES_PER_MS 15000u
+
+/* Between distant nodes, a window that is not full may grow further, because a burst would otherwise
+ * spend several long round trips on opening it. */
+#define IDLE_BYTES_PER_MS 75000u
+#define IDLE_BYTES_MAX    (8u * 1024 * 1024)
 
 /* A flow can make up for this many bytes of turns that it missed while it was empty. A follower's
  * flow is often empty for a moment, because its backlog waits at the follower's own gate. */
@@ -93,7 +99,8 @@ static uint64_t update_baseline(struct gate_baseline *baseline, uint64_t took_ms
 static void adapt(struct gate *gate, const struct gate_ticket *ticket, uint64_t took_ms)
 {
     bool is_lone = ticket->bytes_ahead < GATE_HEAVY_BYTES;
-    uint64_t delay_ms = most(DELAY_MS_MIN, ticket->bytes_ahead / DELAY_BYTES_PER_MS);
+    uint64_t delay_ms =
+        most(DELAY_MS_MIN, ticket->bytes_ahead / DELAY_BYTES_PER_MS) + 2 * gate->distance_ms;
     uint64_t base_ms = update_baseline(&gate->any, took_ms, is_lone);
     if (ticket->size >= GATE_HEAVY_BYTES && (is_lone || gate->heavy.count > 0)) {
         base_ms = update_baseline(&gate->heavy, took_ms, is_lone);
@@ -103,7 +110,9 @@ static void adapt(struct gate *gate, const struct gate_ticket *ticket, uint64_t 
         shrink(gate, ticket);
     } else {
         /* Only a full window shows that the cluster can take more. */
-        uint64_t limit = gate->waiting_bytes > 0 ? GATE_WINDOW_MAX : GATE_WINDOW_FIRST;
+        uint64_t idle =
+            least(GATE_WINDOW_FIRST + gate->distance_ms * IDLE_BYTES_PER_MS, IDLE_BYTES_MAX);
+        uint64_t limit = gate->waiting_bytes > 0 ? GATE_WINDOW_MAX : idle;
         gate->window = most(gate->window, least(gate->window + ticket->size, limit));
     }
 }
@@ -152,6 +161,12 @@ bool gate_try_pass(struct gate *gate, struct gate_ticket *ticket, uint64_t now_m
     return true;
 }
 
+void gate_bypass(struct gate *gate, struct gate_ticket *ticket, uint64_t now_ms)
+{
+    if (gate->light_bytes + gate->heavy_bytes + gate->waiting_bytes > 0) return;
+    pass(gate, ticket, now_ms);
+}
+
 bool gate_wait(struct gate *gate, struct gate_ticket *ticket, uint64_t now_ms)
 {
     struct gate_flow *flow = ticket->flow;
@@ -195,6 +210,9 @@ void gate_leave(struct gate *gate, struct gate_ticket *ticket, enum gate_outcome
     enum gate_state state = ticket->state;
     ticket->state = GATE_OUTSIDE;
     if (state == GATE_WAITING) dequeue(gate, ticket);
+    if (state == GATE_IN_FLIGHT && ticket->flow == NULL && outcome == GATE_ANSWERED) {
+        gate->distance_ms = update_baseline(&gate->small, now_ms - ticket->since_ms, true);
+    }
     if (state != GATE_IN_FLIGHT || ticket->size == 0) return;
     *bytes_in_flight(gate, ticket) -= ticket->size;
     if (outcome == GATE_ANSWERED) adapt(gate, ticket, now_ms - ticket->since_ms);

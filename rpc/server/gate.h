@@ -61,8 +61,10 @@ struct gate {
     uint64_t heavy_bytes;
     struct gate_baseline any;
     struct gate_baseline heavy; /* A heavy command is slower even without congestion. */
-    uint64_t usual_ms;          /* The smoothed latency of all large commands. */
-    uint64_t closed_until_ms;   /* Call gate_next() again at this time. */
+    struct gate_baseline small;
+    uint64_t distance_ms;     /* The latency of a small command while no large one is in flight. */
+    uint64_t usual_ms;        /* The smoothed latency of all large commands. */
+    uint64_t closed_until_ms; /* Call gate_next() again at this time. */
 };
 
 void gate_init(struct gate *gate);
@@ -71,6 +73,9 @@ void gate_flow_init(struct gate_flow *flow);
 
 /* Lets the new @ticket pass and returns true, or returns false if it would have to wait. */
 bool gate_try_pass(struct gate *gate, struct gate_ticket *ticket, uint64_t now_ms);
+
+/* Measures the distance with the new @ticket, which is a small write that needs no flow. */
+void gate_bypass(struct gate *gate, struct gate_ticket *ticket, uint64_t now_ms);
 
 /* Appends the new @ticket to its flow. Returns false if allocation fails. */
 bool gate_wait(struct gate *gate, struct gate_ticket *ticket, uint64_t now_ms);

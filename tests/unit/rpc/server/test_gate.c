@@ -230,6 +230,31 @@ TEST(nothing_waits_without_overload)
     assert_int_equal(seen.waits, 0);
 }
 
+TEST(a_burst_between_distant_nodes_does_not_wait)
+{
+    struct gate_ticket heartbeat = {.size = 0};
+    world.bytes_per_ms = 40000;
+    world.now_ms = world.round_trip_ms = 80;
+    gate_bypass(&world.gate, &heartbeat, 0);
+    gate_leave(&world.gate, &heartbeat, GATE_ANSWERED, world.now_ms);
+    add_callers(1, (struct caller){.size = MB});
+    run(1000);
+    add_callers(6, (struct caller){.size = MB});
+    run(3000);
+    assert_int_equal(seen.waits, 0);
+}
+
+TEST(congestion_does_not_count_as_distance)
+{
+    struct gate_ticket heartbeat = {.size = 0};
+    add_callers(4, (struct caller){.size = MB});
+    run(1000);
+    gate_bypass(&world.gate, &heartbeat, world.now_ms);
+    run(500);
+    gate_leave(&world.gate, &heartbeat, GATE_ANSWERED, world.now_ms);
+    assert_int_equal(world.gate.distance_ms, 0);
+}
+
 TEST(a_heavy_command_is_not_congested_for_being_slower_than_a_light_one)
 {
     add_callers(1, (struct caller){.size = 5000});
