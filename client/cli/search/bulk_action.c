@@ -84,8 +84,9 @@ static void add_to_count(struct bulk_action *action, const struct kth_job *job)
 {
     action->counts[job->state]++;
     action->matched++;
-    if (action->verb == BULK_DELETE && !action->has_warned)
+    if (action->verb == BULK_DELETE && !action->has_warned) {
         action->has_warned = timed_key_warn(job);
+    }
     if (action->verb == BULK_MOVE) move_check_job(&action->move_check, &action->scan, job);
 }
 
