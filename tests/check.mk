@@ -116,8 +116,8 @@ LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks released_runbooks 
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
-SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows spool_releases intervals monitor operate overload_order), \
-  $(sort $(wildcard tests/integration/*/test_*.sh)))
+SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows \
+  spool_releases intervals monitor operate overload_order),$(sort $(wildcard tests/integration/*/test_*.sh)))
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
 PACKAGES := python javascript ruby go elixir
@@ -133,7 +133,8 @@ ifeq ($(RELEASES),)
 else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
-    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor operate overload_order)
+    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor \
+    operate overload_order)
 endif
 REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
 ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all)

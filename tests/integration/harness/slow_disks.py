@@ -10,7 +10,7 @@ _MB_PER_S_OFFSET = 48  # Of disk_mb_per_s in struct shim_control, in tests/chaos
 def preload(nodes: Cluster) -> None:
     """Prepares a cluster that has not started yet."""
     shim, control = nodes.directory / "shim.so", nodes.directory / "control"
-    shim.symlink_to(BUILD / "tests/chaos/shim.so")  # LD_PRELOAD cannot contain a space, but the build's path can.
+    shim.symlink_to((BUILD / "tests/chaos/shim.so").resolve(strict=True))  # LD_PRELOAD cannot contain a space, but the build's path can.
     control.write_bytes(bytes(4096))
     for node in nodes:
         node.environment.update(LD_PRELOAD=shim, KTH_CHAOS_SHIM=control)
