@@ -7,12 +7,15 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/api/api_internal.h"
+#include "rpc/api/bulk/upload_line.h"
 #include "rpc/api/parse/new_job.h"
+#include "rpc/client/call_jobs.h"
 #include "rpc/client/os.h"
 #include "rpc/json/json_read.h"
 #include "rpc/json/user_input.h"
 
 #define GROUPS         8u
+#define GROUPS_USUAL   4u /* The language packages send up to 4 MiB per request. */
 #define GROUP_BYTES    (1024u * 1024)
 #define ERRORS_MAX     1000u
 #define STORED_IDS_MAX 1000u
@@ -45,7 +48,15 @@ struct ndjson_body {
     struct buffer stored_ids; /* Holds a struct stored_id for each line that got a scoped id. */
     struct buffer listed[NDJSON_LISTS]; /* The ids in each list. */
     uint64_t timeout_ms;                /* Timeout of each command, not of the whole request. */
+
+    struct upload_line *uploads; /* NULL unless the body starts with a command of GROUP_BYTES. */
+    struct upload upload;
+    uv_timer_t expiry; /* Runs while the upload waits to start. */
+    uint32_t held;     /* The first groups, which are complete and wait for the start. */
+    bool is_serial;    /* The commands wait for each other; see call_sequence.h. */
 };
+
+static void leave_uploads(struct ndjson_body *lines);
 
 static void lines_free(void *handler_state)
 {
@@ -64,7 +75,11 @@ static void lines_free(void *handler_state)
     for (size_t i = 0; i < NDJSON_LISTS; i++) {
         buffer_release(&lines->listed[i]);
     }
-    free(lines);
+    if (lines->uploads == NULL) {
+        free(lines);
+    } else {
+        leave_uploads(lines);
+    }
 }
 
 /* ---- Response ---- */
@@ -141,6 +156,7 @@ static void abort_request(struct ndjson_body *lines, enum kth_status status, con
     char text[CALL_ERROR_SIZE + 160];
     unsigned long long done = lines->new_count + lines->exists_count + lines->refused_count;
     lines->responded = true;
+    lines->upload.wanted = 0;
     (void)snprintf(text, sizeof text,
                    "%s; %llu lines were processed. Resend the whole body, with the same job ids or "
                    "the same Idempotency-Key to avoid duplicates",
@@ -166,7 +182,7 @@ static void check_memory(struct ndjson_body *lines)
 
 static struct ndjson_group *free_group(struct ndjson_body *lines)
 {
-    for (size_t i = 0; i < GROUPS; i++) {
+    for (size_t i = lines->held; i < GROUPS; i++) {
         if (lines->groups[i].upstream.channel != NULL) continue;
         struct ndjson_group *group = &lines->groups[i];
         (void)node_conn_reset(&group->upstream);
@@ -220,6 +236,26 @@ static void finish(struct ndjson_body *lines);
 
 static void on_group(struct call *call);
 
+static void start_uploads(const struct upload_line *uploads);
+
+static void set_sent(struct ndjson_body *lines, uint32_t sent)
+{
+    lines->sent = sent;
+    lines->upload.sent = sent;
+    if (sent == 0) return;
+    if (!lines->ended && sent < GROUPS_USUAL) lines->upload.sent = GROUPS_USUAL;
+    if (lines->is_serial) lines->upload.sent = 1;
+}
+
+/* Returns true if the submitted @group may have to wait for its predecessor. */
+static bool is_dependent(const struct ndjson_group *group)
+{
+    if (group == group->lines->groups || group[-1].upstream.channel == NULL) return false;
+    const struct call_order *order = &group->upstream.call.order;
+    return order->has_dependencies ||
+           call_jobs_keys_overlap(&order->keys, &group[-1].upstream.call.order.keys);
+}
+
 static void submit(struct ndjson_group *group)
 {
     struct ndjson_body *lines = group->lines;
@@ -229,12 +265,14 @@ static void submit(struct ndjson_group *group)
     call->from = lines->line.request->client;
     call->deadline_ms = os_now_ms() + lines->timeout_ms;
     /* Ordered commands queue behind all other uploads, which a lone last command need not do. */
-    if (!lines->ended || lines->sent > 0) api_keep_order(lines->line.request, call);
-    lines->sent++;
+    if (!lines->ended || lines->sent > 0 || lines->held > 1) {
+        api_keep_order(lines->line.request, call);
+    }
     if (node_conn_submit(&lines->line.request->api_client->node_conn, &group->upstream, false)) {
+        if (is_dependent(group)) lines->is_serial = true;
+        set_sent(lines, lines->sent + 1);
         return;
     }
-    lines->sent--;
     abort_request(lines, KTH_ERR_OVERLOADED, "too many requests are waiting on this node");
 }
 
@@ -243,7 +281,12 @@ static void on_group(struct call *call)
     struct ndjson_group *group = call->owner;
     struct ndjson_body *lines = group->lines;
     node_conn_finished(&group->upstream);
-    lines->sent--;
+    set_sent(lines, lines->sent - 1);
+    if (lines->uploads != NULL) {
+        uint64_t sent_ms = call->deadline_ms - lines->timeout_ms;
+        if (call->status == KTH_OK) upload_line_note_result(lines->uploads, sent_ms, os_now_ms());
+        start_uploads(lines->uploads);
+    }
     if (lines->responded) return;
     if (call->status != KTH_OK && !is_line_error(call->status)) {
         abort_request(lines, call->status, call->message);
@@ -262,13 +305,85 @@ static void on_group(struct call *call)
     if (!lines->responded) exchange_resume(lines->line.request->exchange);
 }
 
+/* ---- Uploads of several large commands ---- */
+
+static void start_uploads(const struct upload_line *uploads)
+{
+    struct upload *upload = NULL;
+    while ((upload = upload_line_next(uploads, os_now_ms())) != NULL) {
+        struct ndjson_body *lines = RING_OWNER(upload, struct ndjson_body, upload);
+        upload->wanted = 0;
+        (void)uv_timer_stop(&lines->expiry);
+        for (uint32_t i = 0; i < lines->held && !lines->responded; i++) {
+            submit(&lines->groups[i]);
+        }
+        lines->held = 0;
+    }
+}
+
+static void on_expiry(uv_timer_t *timer)
+{
+    struct ndjson_body *lines = timer->data;
+    if (!lines->responded) abort_request(lines, KTH_ERR_TIMEOUT, "timed out behind other uploads");
+}
+
+/* Returns the line of the request's access token, or a new one. Returns NULL if allocation fails. */
+static struct upload_line *find_uploads(const struct api_request *request)
+{
+    const struct ring *requests = &request->api->requests;
+    for (struct ring *at = requests->previous; at != requests; at = at->previous) {
+        const struct api_request *other = RING_OWNER(at, struct api_request, link);
+        if (other->free_state != lines_free || other->api_client != request->api_client) continue;
+        const struct ndjson_body *lines = other->handler_state;
+        if (lines->uploads != NULL) return lines->uploads;
+    }
+    struct upload_line *uploads = calloc(1, sizeof *uploads);
+    if (uploads != NULL) ring_init(&uploads->uploads);
+    return uploads;
+}
+
+static void join_uploads(struct ndjson_body *lines)
+{
+    lines->uploads = find_uploads(lines->line.request);
+    if (lines->uploads == NULL) return;
+    lines->upload.wanted = GROUPS_USUAL;
+    lines->upload.due_ms = os_now_ms() + lines->timeout_ms;
+    ring_add(&lines->uploads->uploads, &lines->upload.link);
+    (void)uv_timer_init(lines->line.request->api->options.loop, &lines->expiry);
+    lines->expiry.data = lines;
+    (void)uv_timer_start(&lines->expiry, on_expiry, lines->timeout_ms, 0);
+}
+
+static void on_expiry_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+/* Passes the turn on, and frees @lines once its timer has closed. */
+static void leave_uploads(struct ndjson_body *lines)
+{
+    ring_remove(&lines->upload.link);
+    start_uploads(lines->uploads);
+    if (ring_is_empty(&lines->uploads->uploads)) free(lines->uploads);
+    uv_close((uv_handle_t *)&lines->expiry, on_expiry_closed);
+}
+
 static void send_group(struct ndjson_body *lines)
 {
     struct ndjson_group *group = lines->group;
     if (group->count == 0) return;
     lines->group = NULL;
-    call_sequence_add(&lines->line.request->sequence, &group->upstream.call);
-    submit(group);
+    struct call_sequence *sequence = &lines->line.request->sequence;
+    bool is_full = group->upstream.call.command.size >= GROUP_BYTES;
+    if (sequence->length == 0 && is_full && !lines->ended) join_uploads(lines);
+    call_sequence_add(sequence, &group->upstream.call);
+    if (lines->upload.wanted == 0) {
+        submit(group);
+        return;
+    }
+    lines->held++;
+    if (lines->ended || lines->held > GROUPS_USUAL) lines->upload.wanted = lines->held;
+    start_uploads(lines->uploads);
 }
 
 /* ---- Lines ---- */
@@ -379,7 +494,7 @@ static void finish(struct ndjson_body *lines)
         end_line(lines, buffer_slice(&lines->partial));
     }
     if (lines->group != NULL) send_group(lines);
-    if (lines->sent == 0 && !lines->responded) respond(lines);
+    if (lines->sent == 0 && lines->held == 0 && !lines->responded) respond(lines);
 }
 
 static bool on_piece(struct exchange *exchange, struct slice piece)

@@ -1,11 +1,11 @@
-"""Floods of 1 MB bulk enqueues on three nodes with slow disks or narrow links."""
+"""Floods of bulk enqueues on three nodes with slow disks or narrow links."""
 import subprocess
 import sys
 import time
 from pathlib import Path
 
 from nodes import ROOT, harness, three_nodes
-from producers import Producers
+from producers import Producers, Uploaders
 import slow_disks
 
 DISK_MB_PER_S, LINK_MB_PER_S = 12, 6
@@ -91,6 +91,25 @@ def flood(stack, program, seconds, bottleneck):
             "stopped jobs, of 20 (target: 0)": sum(min(10, holder.stopped()) for holder in holders),
             "slowest small enqueue (target: 1 s)": f"{max(small.latencies()):.2f} s",
             "rate of another worker (target: 50%)": f"{(quick.started() - started) / seconds / 20:.0%}"}
+
+
+def uploads(stack, program, seconds):
+    """Measures 2 producers and then 20, whose NDJSON requests span several commands."""
+    nodes, _ = start(stack, program, "disks", PACKAGE_TRIES_MS)
+    age(nodes)
+    figures = {}
+    for megabytes in 4, 2:
+        bulk = Uploaders(nodes, 100 * megabytes, 10_000, PACKAGE_TRIES_MS)
+        stack.callback(bulk.stopped.set)
+        bulk.grow(2)
+        time.sleep(WARM_UP_S)
+        few = bulk.goodput(seconds / 2)
+        bulk.grow(20)
+        many = bulk.goodput(seconds)
+        bulk.finish()
+        figures[f"{megabytes} MB: goodput of 2 producers, jobs/s"] = f"{few:.0f}"
+        figures[f"{megabytes} MB: goodput of 20 producers (target: 80%)"] = f"{many / max(few, 1):.0%}"
+    return figures
 
 
 def patient(stack, program, seconds):

@@ -46,22 +46,38 @@ class Producers:
         """Returns the seconds of each call so far, including the unfinished calls."""
         return [min(call.ended, time.monotonic()) - call.began for call in self.calls]
 
+    def _send(self, connection, body, timeout_ms):
+        return _enqueue(connection, body, timeout_ms)
+
     def _produce(self, position):
         connections = [http.client.HTTPConnection(node.http, timeout=60) for node in self.nodes]
         while not self.stopped.wait(self.pause_s):
             body, call = self.body.replace(ID_PREFIX.encode(), os.urandom(12).hex().encode()), Call(time.monotonic())
             self.calls.append(call)
             for timeout_ms in self.tries_ms:
-                call.is_ok = _enqueue(connections[position % len(connections)], body, timeout_ms)
+                call.is_ok = self._send(connections[position % len(connections)], body, timeout_ms)
                 if call.is_ok or len(self.tries_ms) == 1:
                     break
                 position += 1
             call.ended = time.monotonic()
 
 
-def _enqueue(connection, body, timeout_ms):
+class Uploaders(Producers):
+    """Sends NDJSON, and hangs up half a second after the timeout, as `enqueue_many` does."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.body = "\n".join(map(json.dumps, json.loads(self.body)["jobs"])).encode()
+
+    def _send(self, connection, body, timeout_ms):
+        connection.close()
+        connection.timeout = timeout_ms / 1000 + 0.5
+        return _enqueue(connection, body, timeout_ms, "/v1/jobs", "application/x-ndjson")
+
+
+def _enqueue(connection, body, timeout_ms, path="/v1/jobs/enqueue", content_type="application/json"):
     try:
-        connection.request("POST", f"/v1/jobs/enqueue?timeout_ms={timeout_ms}", body, {"Content-Type": "application/json"})
+        connection.request("POST", f"{path}?timeout_ms={timeout_ms}", body, {"Content-Type": content_type})
         response = connection.getresponse()
         return b'"status":' not in response.read() and response.status == 200
     except (OSError, http.client.HTTPException):

@@ -16,10 +16,10 @@ from nodes import BUILD, ROOT, print_table
 from report import plot, write_between
 
 SINGLE_RUNS = {"disks": partial(floods.flood, bottleneck="disks"), "links": partial(floods.flood, bottleneck="links"),
-               "patient": floods.patient, "curve": floods.curve, "instructions": calm.instructions}
+               "uploads": floods.uploads, "patient": floods.patient, "curve": floods.curve, "instructions": calm.instructions}
 ROUND_TRIPS_MS = {"local": 0, "distant": 80}
 TITLES = {"disks": "Slow disks", "links": "Narrow links", "patient": "90 patient callers", "curve": "Jobs/s, by producers",
-          "instructions": "Instructions", "local": "No overload, local", "distant": "No overload, 80 ms between nodes"}
+          "uploads": "NDJSON uploads", "instructions": "Instructions", "local": "No overload, local", "distant": "No overload, 80 ms between nodes"}
 
 
 def run_part(part, programs, options):
