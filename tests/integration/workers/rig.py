@@ -43,8 +43,10 @@ def compile_go(path, program):
 def compile_elixir(path, program):
     """The package and the handlers or the producer; the program is a script that starts them."""
     module = {"producers": "Producer", "testers": "Tester"}.get(path.parent.name, "Handlers")
-    libraries = subprocess.check_output([ROOT / "tests/support/compile-elixir", ROOT / "client/elixir", path], text=True).strip()
-    program.write_text(f"#!/bin/sh\nERL_LIBS='{libraries}' exec elixir -e '{module}.main()'\n")
+    libraries = subprocess.check_output([ROOT / "tests/support/compile-elixir", ROOT / "client/elixir"], text=True).strip()
+    modules = program.with_name(f"{program.name}.ebin")
+    subprocess.run(["elixirc", "-o", modules, path], check=True, env=environment(ERL_LIBS=libraries))
+    program.write_text(f"#!/bin/sh\nERL_LIBS='{libraries}' exec elixir -pa '{modules}' -e '{module}.main()'\n")
     program.chmod(0o755)
 
 
