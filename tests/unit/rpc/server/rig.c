@@ -71,11 +71,28 @@ static void on_stopped(void *context)
     ((struct rig_node *)context)->stopped = true;
 }
 
+/* Keeps the port of a stopped node from being assigned to another test program, which would get the
+ * requests that the other node still forwards. The port refuses connections, and the node can
+ * restart on it. */
+static void reserve_port(size_t index, uint16_t port)
+{
+    static int reserved[2] = {-1, -1};
+    const int on = 1;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    if (reserved[index] >= 0) (void)close(reserved[index]);
+    reserved[index] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(reserved[index], SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+    (void)bind(reserved[index], (struct sockaddr *)&address, sizeof(address));
+}
+
 void rig_stop(size_t index)
 {
     struct rig_node *node = &rig.nodes[index];
     if (!node->alive) return;
+    uint16_t port = server_port(node->server);
     server_stop(node->server, on_stopped, node);
+    reserve_port(index, port);
     RIG_WAIT(node->stopped);
     node->alive = false;
     assert_int_equal(node->fake.pending_count, 0);
