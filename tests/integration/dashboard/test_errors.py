@@ -28,7 +28,7 @@ class ErrorsTest(BrowserTest):
         job = fail_job("letters")
         self.addCleanup(ask, FLEET, "POST", f"jobs/{job}/cancel")
         self.open(FLEET, "errors?worker=letters")
-        self.button("dead letters").click()
+        self.button("available jobs").click()
         self.until_text("Boom: no route")
         self.check("errors-dead-letters")
         self.open(FLEET, "jobs/" + job)
