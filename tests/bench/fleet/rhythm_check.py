@@ -101,7 +101,7 @@ class World:
 def real_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[str]:
     """Runs a pool's claims and then its watchdog. They are independent, so each has its own world."""
     claims, heartbeats = World(faults, end_ms), World(faults, end_ms)
-    engine = mock.MagicMock(ttl_ms=60_000, identity={"name": "", "host": "", "pid": 1})
+    engine = mock.MagicMock(ttl_ms=60_000, is_stalled=False, identity={"name": "", "host": "", "pid": 1})
     worker = worker_pool.WorkerPool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
     worker._transport, worker._session, worker.session_number = claims.transport, "0", 1
     if holds_lease:
