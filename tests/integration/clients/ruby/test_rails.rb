@@ -60,6 +60,11 @@ class RailsTest < Minitest::Test
     assert_equal GUIDE.scan(/^```ruby/).size, (EXAMPLES.count { |name, _, output| output || name.end_with?("_job.rb") })
   end
 
+  def test_the_client_applies_job_options_to_an_active_job
+    jobs = Array.new(2) { client.enqueue(ReminderJob.new(30), unique: "monthly reminder", delay: 1.hour) }
+    assert_equal %w[new duplicate], (jobs.map { |job| job.outcome.to_s })
+  end
+
   def test_an_email_is_sent_without_a_warning_about_its_result
     assert_nil result(OrderMailer.receipt(Order.create!(email: "eve@example.org", total: 5)).deliver_later)
     assert_includes File.read("#{SHOP}/outbox/eve@example.org"), "You paid 5.0."
