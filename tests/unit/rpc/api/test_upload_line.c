@@ -17,12 +17,22 @@ static void line_up(uint64_t pace_ms, uint32_t sent)
     ring_add(&line.uploads, &newer.link);
 }
 
-TEST(the_oldest_upload_that_can_finish_starts)
+TEST(no_upload_waits_or_is_overtaken_while_all_can_finish)
+{
+    line_up(100, 8);
+    assert_ptr_equal(upload_line_next(&line, 0), &older);
+    assert_ptr_equal(upload_line_next(&line, 800), &older);
+}
+
+TEST(under_overload_the_oldest_upload_with_time_to_spare_starts)
 {
     line_up(5, 100);
-    assert_ptr_equal(upload_line_next(&line, 0), &older);
-    assert_ptr_equal(upload_line_next(&line, 1000), &newer);
+    assert_ptr_equal(upload_line_next(&line, 1500), &newer);
     assert_null(upload_line_next(&line, 1990));
+    newer.due_ms = 530; /* This would suffice without the older upload. */
+    assert_ptr_equal(upload_line_next(&line, 0), &older);
+    older.due_ms = 1000;
+    assert_null(upload_line_next(&line, 0));
 }
 
 TEST(an_idle_line_starts_an_upload_even_after_a_stall)
