@@ -45,7 +45,7 @@ holds() {
   [ ! -s "$here/changed" ] || fail "lost or changed: $(head -n 3 "$here/changed")"
 }
 
-# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.6.0 each added one level.
+# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.7.0 each added one level.
 has_level() {
   [[ $version != 0.[0-$(($1 - 1))].* ]]
 }
@@ -289,6 +289,41 @@ has_spooled_traces() {
   done
 }
 
+# ---- Feature level 7: the data of tests/releases/level7.sh ----
+
+# The inputs outlast the default retention. The dead letter itself has the longest possible retention, which is ten years.
+has_dead_inputs() { # PREFIX
+  jq -es "any(.queue == \"$1.private\" and .available_at_ms / 1000 < now - 3649 * 86400)" "$here/before" >/dev/null && return
+  shows '.state == "cancelled"' show "$(hex "$1.coupon" 32)"
+  as "$1.oncall" "$kathikon" retry "$(hex "$1.charge" 32)" >/dev/null || fail 'the operate permission does not allow a retry'
+  quietly "$kathikon" before "$(hex "$1.charge" 32)"
+  expect_text "$scratch/said" kept
+}
+
+is_planned() { # SCHEDULE
+  "$kathikon" --json cron show "$1" | jq -e '.due_at_ms > 0' >/dev/null
+}
+
+# plans SCHEDULE FILTER: today's node plans the stored schedule again, at a time in seconds that satisfies the jq filter.
+plans() {
+  { "$kathikon" cron pause "$1" && "$kathikon" cron resume "$1"; } >/dev/null || fail "cannot resume $1"
+  within 30 is_planned "$1" || fail "the schedule $1 is not planned"
+  shows ".due_at_ms / 1000 | $2" cron show "$1"
+}
+
+has_intervals() { # PREFIX
+  plans "$1.long" '. % (300 * 86400 + 5400) == 0'
+  plans "$1.last" '. + 86400 | todate | endswith("-03-01T00:00:00Z")'
+}
+
+holds_level7() { # PREFIX
+  has_dead_inputs "$1"
+  has_intervals "$1"
+  shows '.paused and .jobs > 0' cron show "$1.short"
+  shows ".paused_by == \"$1.oncall\"" queues show "$1.private"
+  as "$1.oncall" shows '.contents_hidden and .args == null' show "$(hex "$1.private" 32)"
+}
+
 # ---- Each release ----
 
 data_directory() {
@@ -319,6 +354,10 @@ data_directory() {
     shows '.usage | .evicted_jobs >= 4 and .evicted_pinned_jobs == 2' stats
     shows '[.lost_members[].node] == [2, 3]' cluster status
   fi
+  if has_level 7; then
+    holds_level7 first
+    holds_level7 second
+  fi
   # The release has relayed these files already. Today's relay must send the same bytes, or the node rejects them as other jobs.
   [ ! -d "$golden/spool" ] || relays
   "$kathikon" --yes cluster upgrade >/dev/null || fail 'the feature level does not rise' # so today's rules apply to these jobs
@@ -344,6 +383,7 @@ backup() {
     holds_level6 first
     shows '.usage | .evicted_jobs == 2 and .evicted_pinned_jobs == 1' stats
   fi
+  if has_level 7; then holds_level7 first; fi
   works
   stop_node node
   passed "the backup of $version"
@@ -370,6 +410,7 @@ spool_and_dump() {
     has_moved_message second
   fi
   if has_level 6; then has_attempts second; fi
+  if has_level 7; then has_intervals second; fi
   works
   stop_node node
   passed "the dump of $version"

@@ -3,13 +3,10 @@
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/types/pooled_session.h"
 #include "raft_fsm/state/state.h"
-#include "tests/support/golden.h"
 #include "tests/support/test.h"
-#include "tests/unit/raft_fsm/fixture.h"
+#include "tests/unit/raft_fsm/golden_state.h"
 
-#define GOLDEN_RECORDS "state/level6_records.hex"
-#define SNAPSHOT_MAX   (1u << 20)
-#define DAY_MS         86400000ull
+#define DAY_MS 86400000ull
 
 /* The numbers from which fx_id() derives the ids of sessions, batches and jobs. */
 enum { WORKER = 1, POOLED, NEWCOMER };
@@ -193,19 +190,9 @@ static struct fixture *apply_log(void)
     return fx;
 }
 
-/* The file holds uncompressed records, because another liblz4 may compress them differently. */
 TEST(a_fixed_log_produces_the_golden_records_which_restore_the_same_state)
 {
-    struct buffer snapshot;
-    struct buffer records;
     struct fixture *fx = apply_log();
-    buffer_init(&snapshot, SNAPSHOT_MAX);
-    buffer_init(&records, SNAPSHOT_MAX);
-    fx_snapshot(fx->fsm, &snapshot);
-    fx_unwrap(buffer_slice(&snapshot), &records);
-    assert_true(golden_equal(GOLDEN_RECORDS, buffer_slice(&records)));
-    fx_reload(fx);
-    buffer_release(&records);
-    buffer_release(&snapshot);
+    golden_state_check(fx, "state/level6_records.hex");
     fixture_free(fx);
 }
