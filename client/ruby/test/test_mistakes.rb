@@ -3,23 +3,45 @@
 require_relative "environment"
 require "kathikon/testing"
 require "minitest/autorun"
+require "tempfile"
 require "yaml"
 
 # Tests that jobs print briefly, and that the errors for common mistakes lead to their causes.
 class MistakesTest < Minitest::Test
   def assert_error(kind, pattern, &) = assert_match(pattern, assert_raises(kind, &).message)
+  def teardown = ENV.delete("KATHIKON_TOKEN")
+  def authorization(yaml) = YAML.unsafe_load(yaml).transport.settings.secret.headers["Authorization"]
 
   def test_a_job_prints_briefly_and_hides_the_access_token
-    job = Kathikon::Job.new("7", "available", "new", Kathikon::Client.new("127.0.0.1:1", environment: { "KATHIKON_TOKEN" => "kth_secret" }))
+    ENV["KATHIKON_TOKEN"] = "kth_secret"
+    job = Kathikon::Job.new("7", "available", "new", Kathikon::Client.new("127.0.0.1:1"))
     assert_output("#<Kathikon::Job 7 new>\n#<Kathikon::Client 127.0.0.1:1>\n") { pp(job, job.client) }
     assert_equal '[{"id":"7","state":"available","outcome":"new"}]', JSON.generate([job])
     refute_includes job.to_yaml, "kth_secret"
     assert_equal job.as_json, YAML.unsafe_load(job.to_yaml).as_json
   end
 
-  def test_a_client_that_is_restored_from_yaml_keeps_an_explicit_token
-    restored = YAML.unsafe_load(Kathikon::Client.new("127.0.0.1:1", token: "kth_secret").to_yaml)
-    assert_equal "Bearer kth_secret", restored.transport.settings.secret.headers["Authorization"]
+  def test_a_client_that_is_restored_from_yaml_keeps_its_token
+    ENV["KATHIKON_TOKEN"] = "kth_process"
+    options = [{}, { token: "kth_given" }, { environment: { "KATHIKON_TOKEN" => "kth_other" } }, { environment: {} }]
+    restored = options.map { |given| authorization(Kathikon::Client.new("127.0.0.1:1", **given).to_yaml) }
+    assert_equal ["Bearer kth_process", "Bearer kth_given", "Bearer kth_other", nil], restored
+  end
+
+  def test_a_job_is_restored_from_yaml_without_its_token_file
+    yaml = Tempfile.create do |file|
+      File.write(file, "kth_secret")
+      Kathikon::Job.new("7", "available", "new", Kathikon::Client.new("127.0.0.1:1", token_file: file.path)).to_yaml
+    end
+    assert_equal "7", YAML.unsafe_load(yaml).id
+  end
+
+  def test_a_decorator_passes_for_its_object
+    decorator = Struct.new(:job) { define_method(:method_missing) { |name| job.public_send(name) } }
+    Kathikon::Testing.recorded do |jobs|
+      Kathikon.client.enqueue("mail", {}, after: [decorator.new(Kathikon.client.enqueue("mail"))])
+      assert_equal 2, jobs.size
+    end
   end
 
   def test_an_error_names_the_argument_or_the_replacement

@@ -30,8 +30,8 @@ module Kathikon
     def inspect = "#<#{self.class} #{@id}>"
 
     # Returns the id and `callback_id`, such as for `render json: batch`.
-    def as_json(_options = nil) = { "id" => @id, "callback_id" => @callback_id }
-    def to_json(...) = as_json.to_json(...)
+    def as_json(options = nil) = JSON.parse(to_json(options))
+    def to_json(...) = { "id" => @id, "callback_id" => @callback_id }.to_json(...)
 
     # Works like Client#enqueue, but adds the job to this batch. The same applies to `enqueue_many`.
     def enqueue(job, args = {}, **options)

@@ -177,8 +177,8 @@ module Kathikon
     def pretty_print(printer) = printer.text(inspect)
 
     # Returns the id, state and outcome, such as for `render json: job`.
-    def as_json(_options = nil) = { "id" => id, "state" => state, "outcome" => outcome }
-    def to_json(...) = as_json.to_json(...)
+    def as_json(options = nil) = JSON.parse(to_json(options))
+    def to_json(...) = to_h.except(:client).to_json(...)
   end
 
   # The summary of a bulk enqueue. `new` counts the jobs that were created, and `exists` counts the

@@ -39,9 +39,9 @@ module Kathikon
       @cluster = Cluster.new(@nodes, @tls)
     end
 
-    # Returns an argument if it has the method that the caller needs. Otherwise raises NoMethodError, as the call would, but names the argument.
+    # Returns an argument if it may have the method that the caller needs. Otherwise raises NoMethodError, as the call would, but names the argument.
     def self.responding(value, method, name, expected)
-      return value if value.respond_to?(method)
+      return value if value.respond_to?(method) || value.class.instance_method(:method_missing).owner != BasicObject
       raise NoMethodError, "#{name}: expected #{expected}, not an instance of #{value.class}", caller
     end
 
@@ -148,11 +148,18 @@ module Kathikon
     # Hides the token, so that it cannot end up in a log.
     def inspect = "#<#{self.class}>"
 
-    # Keeps the token out of YAML if a restored client can read it again, from its file or the environment.
-    def encode_with(coder) = coder.map = { "file" => @file, "token" => (@token if @where == "token") }
-    def init_with(coder) = initialize(coder["file"] ? nil : coder["token"], coder["file"], ENV.to_h.reject { |_, text| text.empty? })
+    # Keeps the token out of YAML if a restored client can read it again, from its file or its environment variable.
+    def encode_with(coder) = coder.map = { "where" => @where, "file" => @file, "token" => (@token unless @token == variable) }
+
+    def init_with(coder)
+      @where, @file = coder["where"], coder["file"]
+      @token = coder["token"] || variable
+    end
 
     private
+
+    # Returns the current value of the environment variable that the token came from, or nil.
+    def variable = @where && ENV[@where]&.then { |text| Secret.plain(text) }
 
     def read
       # If the path is really a token, the errors below would reveal it.
