@@ -1,5 +1,6 @@
 """The exit codes and effects of the CLI's commands, for jobs in each state and for dumps."""
 import itertools
+import json
 import subprocess
 from pathlib import Path
 
@@ -79,6 +80,16 @@ def repeated_flags(node: Node) -> Results:
         yield f"repeated flags, {name}", f"exit {run.returncode}; claims {len(node.claim(queue))}"
 
 
+def permissions(node: Node) -> Results:
+    with started(node.programs) as target:
+        for queue in "own", "other":
+            target.enqueue(queue)
+            ENDINGS["discard"](target, *target.claim(queue))
+        target.environment["KATHIKON_TOKEN"] = json.loads(target.cli("--json user set team inspect,manage:own", check=True).stdout)["token"]
+        code = target.cli("dead retry --yes").returncode
+        yield "dead retry by the manager of one queue", f"exit {code}; own {target.counts('own')}; other {target.counts('other')}"
+
+
 def observe(node):
-    for part in (dumps, actions, workers, settings, repeated_flags):
+    for part in (dumps, actions, workers, settings, repeated_flags, permissions):
         yield from part(node)

@@ -13,12 +13,16 @@ def on_disk(node: Node, size: str, script: str, stdin: str = "") -> str:
         return " ".join(subprocess.check_output(command, env=node.environment, input=stdin, text=True, timeout=5 * HANG_S).split())
 
 
+def backup_script(node: Node) -> str:
+    released = node.programs / "kathikon-backup"
+    return str(released if released.exists() else Path(__file__).resolve().parents[4] / "deploy/backup")
+
+
 def observe(node: Node) -> Results:
     for _ in range(4):
         node.enqueue("mail", args=noise(500_000))
 
-    released = node.programs / "kathikon-backup"
-    node.environment["BACKUP"] = str(released if released.exists() else Path(__file__).resolve().parents[4] / "deploy/backup")
+    node.environment["BACKUP"] = backup_script(node)
     # A backup's name has whole seconds.
     nights = 'echo exits; for pause in 0 1 1; do sleep $pause; "$BACKUP" "$PWD" 7 >&2; echo $?; done; echo and keeps; ls *.kth | wc -l'
     for count, size in ((2, "5m"), (3, "6m")):

@@ -53,15 +53,18 @@ def cancelled_jobs(node: Node) -> Results:
 def needed_jobs(node: Node) -> Results:
     queue, key = new_queue(), {"unique_key": "invoice", "unique_until": DAY_MS}
     dependent = node.enqueue(new_queue(), after=[node.enqueue(queue)])
+    dead_letter = node.enqueue("failing", after=[node.enqueue(queue)])
     node.enqueue(queue, **key)
-    for job in node.claim(queue, 2):
+    for job in node.claim(queue, 3):
         node.report(job, "complete", result=42)
+    ENDINGS["discard"](node, *wait_for(lambda: node.claim("failing")))
     node.call("POST", "/v1/jobs/enqueue", jobs=[{"worker": "task", "queue": queue}] * 220)
     others, result = node.claim(queue, 220), noise(60_000)
     for start in range(0, len(others), 10):
         node.call("POST", "/v1/jobs/complete", jobs=[{"id": job["id"], "token": job["token"], "result": result} for job in others[start:start + 10]])
     wait_for(lambda: node.state(others[0]["id"]) == "gone")
     yield "eviction, a waiting dependent", upstream(node, dependent)
+    yield "eviction, a dead letter", upstream(node, dead_letter)
     yield "eviction, reuse a timed key", node.status("POST", "/v1/jobs", worker="task", queue=queue, **key)
     yield "eviction, the newest job", node.state(others[-1]["id"])
 

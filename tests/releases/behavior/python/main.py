@@ -86,3 +86,5 @@ if since("0.5.0"):
     report_two_clients(node)
     report_traces(node)
     print(output(sys.executable, HERE / "embedded.py"), end="")
+if since("0.6.0"):
+    print(output(sys.executable, HERE / "surveys.py"), end="")

@@ -49,3 +49,5 @@ if spooled:
 if since("0.5.0"):
     clients.two_clusters(node, [RUBY, "--disable-gems", HERE / "two_clusters.rb"])
     print(output(RUBY, "--disable-gems", HERE / "embedded.rb"), end="")
+if since("0.6.0"):
+    print(output(RUBY, HERE / "serialized.rb"), end="")
