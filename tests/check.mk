@@ -53,7 +53,7 @@ $(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt n
 
 # These tests are costly, and run in one thread on a virtual disk and clock. A wrapper such as valgrind must start the test itself.
 DETERMINISTIC := $(MODEL) $(FUZZ_REPLAY) $(filter $(addprefix $(B)/tests/unit/,node/replica/% node/storage/test_wal_c% \
-  node/access/test_teams $(addprefix raft_fsm/test_,causes determinism scan_cost search)),$(UNIT))
+  node/access/test_teams $(addprefix raft_fsm/test_,causes determinism scan_cost search snapshot)),$(UNIT))
 $(call passed,$(DETERMINISTIC)): private REUSE = $(if $(WRAPPER),,$(call unless_passed,$< $(INPUTS)))
 $(call passed,$(DETERMINISTIC)): private INPUTS = tests/golden
 $(call passed,$(FUZZ_REPLAY)): private INPUTS = tests/fuzz/corpus/$*
@@ -112,12 +112,12 @@ scripts = $(if $(wildcard tests/integration),$(foreach s,$(1),$(or $(wildcard te
 FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # These scripts cover packages, pages and other programs. They can read any file, and they start first, the longest at the front.
-LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks released_runbooks client_python client_javascript \
+LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks dashboard@test_pages.PagesTest client_python client_javascript \
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
 SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows \
-  spool_releases intervals monitor operate overload_order),$(sort $(wildcard tests/integration/*/test_*.sh)))
+  released_runbooks spool_releases intervals monitor operate overload_order),$(sort $(wildcard tests/integration/*/test_*.sh)))
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
 PACKAGES := python javascript ruby go elixir
@@ -129,15 +129,15 @@ $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build deploy/libraft
 	$(say) MAKE "release $*"
 	@$(NICE) $< '$(BUILD)' $* > $@
 ifeq ($(RELEASES),)
-  LONG_SCRIPTS := $(filter-out $(call scripts,client_packages dist released_runbooks),$(LONG_SCRIPTS))
+  LONG_SCRIPTS := $(filter-out $(call scripts,client_packages dist),$(LONG_SCRIPTS))
 else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
     $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor \
     operate overload_order)
 endif
-REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
-ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all)
+REPETITIONS := $(call scripts,relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
+ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all released_runbooks)
 
 SCRIPTS := $(LONG_SCRIPTS) $(COMPATIBILITY) $(SHORT_SCRIPTS)
 # A script reruns when any file that it mentions by path changes.
@@ -146,19 +146,16 @@ paths_in = $(filter README.md client/% deploy/% docs/% node/% rpc/% tests/%,$(su
 # $(1): test, $(2): its script.
 define script_rule
 $(call passed,$(1)): $(2) $(PROGRAMS) $(call texts,tests/integration/shell tests/integration/http $(call paths_in,$(2)))
-	@$$(TEST) $$@ $(2) $(call argument_of,$(1))
+	@$$(TEST) $$@ $$(REUSE) $(2) $(call argument_of,$(1))
 endef
 $(foreach s,$(sort $(SCRIPTS) $(REPETITIONS) $(ALL_RELEASES)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
-# The conformance rows of one runtime. Four runtimes always run their rows against today's node. The three whose processes are the
-# costliest to start repeat those rows only if their package, the suite or the HTTP API's description has changed.
+# The conformance rows of one runtime.
 ROW_TESTS := $(addprefix rows/,$(PACKAGES) work libkathikon)
-$(call passed,rows/javascript rows/ruby rows/elixir): private REUSE = \
-  $(call unless_passed,client/$* rpc/api/openapi.yaml $(addprefix tests/integration/,workers harness shell))
 $(call passed,$(ROW_TESTS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
 	@$(TEST) $@ $(REUSE) tests/integration/workers/test_workers.sh --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
-	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
+	@$(TEST) $@ $(REUSE) tests/integration/workers/web_apps/run.sh
 # Only root can create a new system. This test is about installing packages, so it builds without optimization.
 NEW_MACHINE := $(if $(filter 0,$(shell id -u)),new_machine)
 # The product's sources matter to this test only through the system headers that they include.
@@ -230,8 +227,9 @@ $(call passed,explore): tests/explore.sh $(SEEDED)
 # ---- Sanitizers and libFuzzer ----
 
 # What CI runs in each instrumented variant. The asan variant is built with clang, which also reports different warnings than gcc.
-TESTS_asan := $(call scripts,relay push dump http_api sqs_api tls) $(INTEGRATION) same \
-  $(filter-out $(SIM_MAIN),$(SIM)) $(FAST)
+# The tests in SANITIZED run only in that variant, unless `make test` includes them.
+SANITIZED  := $(call scripts,relay push dump http_api sqs_api tls) $(INTEGRATION)
+TESTS_asan := $(SANITIZED) same $(filter-out $(SIM_MAIN),$(SIM)) $(FAST)
 TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/client/lib/test_,calls forks os sessions threads worker) \
   $(addprefix tests/unit/,node/storage/test_disk_uv node/storage/test_disk_watch node/test_heap_prefault rpc/net/dns/test_lookup \
   rpc/net/test_tls)
@@ -290,8 +288,9 @@ bytecode:
 	@/usr/bin/python3 -m compileall -qq client/python/kathikon || true
 ready-check: bytecode $(NODE_TEST_PROGRAMS) $(SEEDED) $(RELEASED) ready-variants
 # The conformance suite leaves little CPU time for its neighbors, so a linter runs beside it, and the slow nodes of tsan run later.
-run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING)) lint/elixir) variant-asan $(call passed,$(WAITING)) variant-tsan \
-  variant-fuzz $(call passed,$(COMPUTING))
+run-check: $(call passed,$(LINT_FAST) $(wordlist 1,4,$(WAITING)) lint/elixir) variant-asan \
+  $(call passed,$(filter-out $(SANITIZED),$(WAITING))) variant-tsan variant-fuzz \
+  $(call passed,$(FIRST_PROGRAMS) $(FIRST_SCRIPTS) $(COMPUTING))
 ready-test: $(PROGRAMS) $(FIRST_PROGRAMS)
 run-test: $(call passed,$(FIRST_PROGRAMS) $(FIRST_SCRIPTS) $(SIM_FIRST) year/45 $(FAST) $(LINT_FIRST))
 run-unit: $(call passed,$(FAST))

@@ -158,7 +158,8 @@ markdown() {
   local only='' bad=0 word place target name
   while read -r word place target; do
     if [ "$word" = link ]; then
-      [ -e "$(dirname "${place%:*}")/$target" ] && continue
+      name=./$place
+      [ -e "${name%/*}/$target" ] && continue
       printf '%s: dead link to %s\n' "$place" "$target"
     else
       printf '%s %s %s\n' "$word" "$place" "$target"
@@ -490,7 +491,8 @@ analyzer() {
 # The files that decide the result of each costly check, apart from this directory and the system's packages.
 c_inputs='\.[ch]$|\.clang-'
 declare -A inputs=([format]=$c_inputs [headers]='\.h$' [asserts]=$c_inputs [cppcheck]=$c_inputs [analyzer]=$c_inputs
-  [python]='\.py$|/run$|^client/python/' [elixir]='\.exs?$' [ruby]='\.(rb|gemspec)$|Rakefile$|/exe/' [javascript]='\.[cm]?js$')
+  [python]='\.py$|/run$|^client/python/' [elixir]='\.exs?$' [ruby]='\.(rb|gemspec)$|Rakefile$|/exe/' [javascript]='\.[cm]?js$'
+  [checkjs]='\.[cm]?[jt]s$|package\.json$')
 
 # Runs a check, unless it has passed with the same inputs. A pass with a warning is not recorded.
 run_check() {
@@ -501,7 +503,7 @@ run_check() {
   fi
   hash=$({
     echo "$1 $cc ${ANALYZER_NODES:-}" && type -P "$cc" clang-format clang-tidy cppcheck mypy elixir rubocop eslint
-    files -true | grep -E "^tests/lint/|^Makefile$|${inputs[$1]}" | each b2sum /var/lib/dpkg/status
+    files ! -name '*.pyc' | grep -E "^tests/lint/|^Makefile$|${inputs[$1]}" | each b2sum /var/lib/dpkg/status
   } | sha256sum)
   [ ! -e "$cache/passed/${hash%% *}" ] || return 0
   output=$("$1" 2>&1) || { echo "$output" && return 1; }
