@@ -28,6 +28,15 @@ class MistakesTest < Minitest::Test
     assert_equal ["Bearer kth_process", "Bearer kth_given", "Bearer kth_other", nil], restored
   end
 
+  def test_a_restored_client_finds_its_token_under_kathikon_work
+    ENV["KATHIKON_TOKEN"] = "kth_process"
+    yaml = Kathikon::Client.new("127.0.0.1:1").to_yaml
+    ENV.update("KATHIKON_TOKEN" => "4711", "KATHIKON_USER_TOKEN" => "kth_process")
+    assert_equal "Bearer kth_process", authorization(yaml)
+  ensure
+    ENV.delete("KATHIKON_USER_TOKEN")
+  end
+
   def test_a_job_is_restored_from_yaml_without_its_token_file
     yaml = Tempfile.create do |file|
       File.write(file, "kth_secret")

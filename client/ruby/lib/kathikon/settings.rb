@@ -152,8 +152,8 @@ module Kathikon
     def encode_with(coder) = coder.map = { "where" => @where, "file" => @file, "token" => (@token unless @token == variable) }
 
     def init_with(coder)
-      @where, @file = coder["where"], coder["file"]
-      @token = coder["token"] || variable
+      @where, @file, @token = coder["where"], coder["file"], coder["token"]
+      initialize(nil, nil, ENV.to_h.reject { |_, text| text.empty? }) if @where && !@token
     end
 
     private
