@@ -4,7 +4,9 @@
 # $(1): test, $(2): the paths of its subject and its helpers.
 define on_change_rule
 ON_CHANGE += $(1)
-ifneq ($(MAKECMDGOALS),run-repetitions)
+ifeq ($(MAKECMDGOALS),run-repetitions)
+$(call passed,$(1)): FORCE
+else
 $(call passed,$(1)): private REUSE = \
   $(call unless_passed,$(2) $(wildcard $(call script_of,$(1))) tests/integration/shell tests/integration/harness)
 endif
@@ -15,8 +17,8 @@ on_change = $(eval $(call on_change_rule,$(1),$(2)))
 $(foreach p,python javascript ruby elixir,$(call on_change,rows/$p,client/$p rpc/api/openapi.yaml tests/integration/workers))
 $(call on_change,web_apps,client/python client/javascript tests/integration/workers/web_apps)
 
-# Both sides of these comparisons use today's node, so only the package can cause a difference. A subject with a known regression
-# always runs, so that its warning appears.
+# These tests compare two versions of a package on the same node. The comparisons of the node and the C library always run. So does
+# a subject with a known regression, because its warning must appear.
 regresses = $(shell grep -ls '^regression ' tests/releases/behavior/$(1)/differences.txt)
 $(foreach s,$(PACKAGES) rails,$(if $(call regresses,$s),, \
   $(call on_change,$(call scripts,behavior@$s),client/$(s:rails=ruby) CHANGELOG.md tests/releases/build tests/releases/behavior)))
@@ -25,7 +27,7 @@ $(foreach s,$(PACKAGES) rails,$(if $(call regresses,$s),, \
 $(call on_change,$(call scripts,dashboard),client/dashboard rpc/api rpc/json deploy/monitoring tests/integration/dashboard)
 
 # test_dist.sh, test_setup.sh and test_demo.sh always run.
-$(call on_change,$(call scripts,client_packages),client/python client/javascript client/elixir/mix.exs package.json \
+$(call on_change,$(call scripts,client_packages),client/python client/javascript client/elixir package.json \
   tests/integration/clients/types tests/integration/packaging/contents.sh)
 $(call on_change,$(call scripts,server_packages),client/python client/javascript deploy/static)
 $(call on_change,$(call scripts,setup_directory),deploy/setup deploy/tls)

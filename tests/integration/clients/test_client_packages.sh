@@ -14,9 +14,10 @@ speed_up_runtimes
 start_node node
 export KATHIKON_TIMEOUT=$((10 * factor))s
 
-# The committed tree. It has no history, which pip and npm would copy again for each installation.
+# A repository of the working tree. It has no history, which pip and npm would copy again for each installation.
 quietly git init -q "$scratch/tree"
-git -C "$root" archive HEAD | tar -x -C "$scratch/tree" || fail 'cannot copy the committed tree'
+git -C "$root" ls-files -z -co --exclude-standard | tar -c -C "$root" --ignore-failed-read --null -T - | tar -x -C "$scratch/tree" ||
+  fail 'cannot copy the working tree'
 quietly git -C "$scratch/tree" -c core.compression=0 add --force .
 quietly git -C "$scratch/tree" -c user.name=test -c user.email=test@example.org -c gc.auto=0 commit -q -m tree
 git -C "$scratch/tree" config pack.window 0 && git -C "$scratch/tree" config pack.compression 0
