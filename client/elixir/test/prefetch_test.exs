@@ -14,7 +14,7 @@ defmodule PrefetchTest do
   end
 
   test "a prefetched job does not start after a heartbeat shows that it was cancelled or lost" do
-    client = Client.new(url: Kathikon.Testing.node())
+    client = Client.new()
     held = Map.new(~w(cancelled lost kept), &{&1, %{job: %Job{id: Job.new_id()}, lease_ms: 60_000, since: 0, until: 0}})
     prefetch = Prefetch.claimed(after_handler(10), Map.keys(held), true)
     engine = %Engine{client: client, held: held, prefetch: prefetch, tasks: %{{:heartbeat, 1} => self()}}

@@ -81,8 +81,8 @@ defmodule Kathikon.Testing do
 
   @doc """
   Starts a three-node cluster, and calls the function with its `Kathikon.Testing.Nodes`, which you can
-  kill and restart. Meanwhile, every client without an explicit `:url` uses this cluster. The cluster
-  is removed afterward, even if the VM is killed.
+  kill and restart. Meanwhile, every client without an explicit `:url` uses this cluster, so the test
+  needs `async: false`. The cluster is removed afterward, even if the VM is killed.
 
   This runs `kathikon sandbox` from the directory of `$KATHIKOND`, or from the `PATH`. The option
   `:settings` has extra lines for each node's configuration file.
@@ -109,7 +109,8 @@ defmodule Kathikon.Testing do
   explicit `:url` then uses this node. Raises `Kathikon.Error` if the node does not start.
 
   The node stops when the calling process exits. If you call this function in `setup_all`, the
-  node stops after the module's last test.
+  node stops after the module's last test. Such a module needs `async: false`, because the clients of
+  concurrent tests would also move to its node.
 
   ## Options
 
