@@ -11,7 +11,7 @@ cd "$root" || exit 1
 
 commit=${2:-$(tests/releases/build --list | awk -v version="$version" '$1 == version { print $2 }')}
 git archive "$commit" client | tar -x -C "$scratch" || fail "cannot read commit $commit"
-cp -r --parents tests/chaos/product tests/integration/{harness,workers} tests/support/go-cache "$scratch"
+cp -r --parents tests/chaos/product tests/integration/{harness,workers} tests/support "$scratch"
 product=$scratch/tests/chaos/product
 installed=$scratch/build/release
 mkdir -p "$installed/tests/chaos" "$scratch/run"
