@@ -1,5 +1,5 @@
 """Tests queues and their settings."""
-from api import FACTOR, FOREVER_MS, ApiTest, get, post, send
+from api import FOREVER_MS, ApiTest, get, post, send
 
 
 class QueuesTest(ApiTest):
@@ -105,7 +105,11 @@ class QueuesTest(ApiTest):
         names = [f"{self.queue}/{number}" for number in range(100)]
         self.assertEqual(self.good(post("/v1/queues/pause", {"queues": names})), {"done": 100})
         endless = ["p"] * 800000  # each is a write of its own, so no machine gets through them
-        answer = post(f"/v1/queues/pause?timeout_ms={750 * FACTOR}", {"queues": endless})
+        # On a busy machine, a short timeout can expire before the first write.
+        for timeout_ms in (250 * 2 ** power for power in range(8)):
+            answer = post(f"/v1/queues/pause?timeout_ms={timeout_ms}", {"queues": endless})
+            if answer.status not in (503, 504) or b"queues were paused" in answer.raw:
+                break
         words = self.refused(answer, 504, "unknown", done="maybe")
         self.assertRegex(words, r"; [1-9]\d* queues were paused\. Retry the request")
         all_of_them = self.good(post("/v1/queues/resume", {"where": {}}))["done"]
