@@ -66,7 +66,11 @@ passed "$suite: a new system, in which make help, make -n and make clean install
 begin=$SECONDS
 type_in "$@" </dev/null >"$scratch/out" 2>&1
 code=$? took=$((SECONDS - begin))
-[ "$code" -eq 0 ] || fail "$*, by $user, ended with $code after $took s: $(tail -n 40 "$scratch/out")"
+if [ "$code" -ne 0 ]; then
+  # The new system is deleted on exit, together with the logs of its failed tests.
+  find "$scratch/new$home/kathikon" -name '*.failed' -exec tail -v -n 60 {} +
+  fail "$*, by $user, ended with $code after $took s: $(tail -n 40 "$scratch/out")"
+fi
 if [ "$1 ${2:-}" = 'make run' ]; then expect_text "$scratch/out" 'nothing lost'; fi
 packages_keep new "$suite"
 passed "$suite: $*, by $user, as the first command ($took s)"
