@@ -23,7 +23,10 @@ def observe(node: Node) -> Results:
         for _ in range(4):
             producer = stack.enter_context(closing(HTTPConnection(leader.server.http, timeout=HANG_S)))
             producer.request("POST", "/v1/jobs?timeout_ms=600000", json.dumps(job), {"Content-Type": "application/json"})
-        for _ in range(2):  # The first try can overtake the producers.
+        # Any node reports an unknown outcome if a try overtakes the producers, or if the node gets no CPU time at the deadline.
+        for _ in range(8):
             status = leader.status("POST", "/v1/jobs?timeout_ms=2000", id=new_id(), **job)
+            if status != "504 unknown":
+                break
         yield "a large enqueue times out", status
         leader.server.kill()
