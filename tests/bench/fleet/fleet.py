@@ -89,7 +89,8 @@ class Fleet:
     def grow(self, workers: int) -> None:
         """Adds workers up to this total. They start during whole poll periods, so that their polls are spread evenly."""
         while count := min(workers - self.workers, GENERATOR_WORKERS):
-            ramp = POLL_SECONDS * math.ceil(count / (500 if self.tls else 2000))
+            # Faster TLS handshakes would saturate two cores, and the fleet would not be idle when it is measured.
+            ramp = POLL_SECONDS * math.ceil(count / (125 if self.tls else 2000))
             self.add(count, ramp, "settled")
             time.sleep(ramp)
         time.sleep(POLL_SECONDS)
