@@ -1,6 +1,7 @@
 """What becomes of a large enqueue that times out behind others, while the cluster cannot store them."""
 import json
 import signal
+import statistics
 from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 from pathlib import Path
@@ -23,10 +24,7 @@ def observe(node: Node) -> Results:
         for _ in range(4):
             producer = stack.enter_context(closing(HTTPConnection(leader.server.http, timeout=HANG_S)))
             producer.request("POST", "/v1/jobs?timeout_ms=600000", json.dumps(job), {"Content-Type": "application/json"})
-        # Any node reports an unknown outcome if a try overtakes the producers, or if the node gets no CPU time at the deadline.
-        for _ in range(8):
-            status = leader.status("POST", "/v1/jobs?timeout_ms=2000", id=new_id(), **job)
-            if status != "504 unknown":
-                break
-        yield "a large enqueue times out", status
+        # A single try can get either status, because it may overtake the producers, or the node may stall until its deadline.
+        statuses = [leader.status("POST", "/v1/jobs?timeout_ms=2000", id=new_id(), **job) for _ in range(7)]
+        yield "a large enqueue times out", statistics.mode(statuses)
         leader.server.kill()
