@@ -137,7 +137,14 @@ class Fleet:
             unrenewed = self.workers - counters["renewed"] - counters["lost_sessions"]
             if unrenewed == 0 or not self.is_watching():
                 return {"waiting": statistics.median(samples[-5:] or [math.nan]), "unrenewed": unrenewed,
-                        **{name: counters[name] for name in ("served", "lost_sessions", "leases", "lost_leases")}}
+                        **{name: counters[name] for name in ("served", "lost_sessions", "leases")},
+                        "lost_leases": max(counters["lost_leases"], self.stop_and_count_expired_leases(self.nodes[self.alive[0]]))}
+
+    def stop_and_count_expired_leases(self, witness: harness.Node) -> int:
+        """Asks a node, because a worker whose heartbeats get no response never learns that it has lost its lease."""
+        for generator in self.generators:
+            generator.kill()  # A collapsed node would not respond otherwise.
+        return int(witness.call("GET", "/metrics").split("\nkathikon_leases_expired_total ")[1].split()[0])
 
 
 def program_of(release: str) -> Path:

@@ -104,9 +104,7 @@ def measure(stack: contextlib.ExitStack, program: Path, storm: Storm, options: a
     served, probes = watch(fleet, storm, options.seconds)
     print("percent served:", *(round(100 * share) for share in served), file=sys.stderr)
     counters = fleet.counters()
-    for generator in fleet.generators:
-        generator.kill()  # A collapsed node would not respond otherwise.
-    lost = int(witness.call("GET", "/metrics").split("\nkathikon_leases_expired_total ")[1].split()[0])
+    lost = fleet.stop_and_count_expired_leases(witness)
     repeated = real.finish(witness) if real else 0
     recovery = 1 + max((second for second, share in enumerate(served, 1) if share < RECOVERED), default=0)
     in_a_row = max(map(failures_in_a_row, probes))
