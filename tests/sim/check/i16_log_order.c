@@ -3,7 +3,8 @@
  * command was sent. */
 #include "tests/sim/sim.h"
 
-/* A claim that found nothing may be answered by the leader without an entry. */
+/* A claim that found nothing may be answered by the leader without an entry. Its response
+ * therefore proves no log position, even if a later repeat of the claim has an entry. */
 static bool is_empty_claim(const struct call *call)
 {
     struct result_header header;
@@ -36,9 +37,10 @@ static void ended(struct sim *sim, void *self, const struct call *call)
 {
     (void)self;
     if (call->outcome != CALL_ANSWERED || !command_is_write(call->type)) return;
+    if (is_empty_claim(call)) return;
     uint64_t index = witness_find(&sim->witness, call->request, call->answer, call->begin_index);
     if (index == 0) {
-        if (is_empty_claim(call) || is_later_claim(sim, call)) return;
+        if (is_later_claim(sim, call)) return;
         sim_fail(sim, "I16",
                  "a command of type %u, asked at %llu ms of node %llu, was answered with "
                  "what is in no entry after %llu",
