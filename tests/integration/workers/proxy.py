@@ -171,6 +171,8 @@ class Proxy:
                     self.audit.on_session_open(head, body)
                 if do == "withhold":
                     self.withheld = claim["number"]
+                    # This may be the retry of a claim whose response passed the proxy after the worker's timeout.
+                    self.audit.open[claim["session"]].add(claim["number"])
                 if do in NEEDED_MS and any(int(ms) < NEEDED_MS[do] for ms in re.findall(rb"timeout_ms=(\d+)", head)):
                     do = "502"
                 if b"kathikon-lease:" in head.lower():
