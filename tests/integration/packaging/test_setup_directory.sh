@@ -85,10 +85,10 @@ works create "$odd" "$label.$label.$label.${label:22}"
 sh -c '. "./$1/env" && cd / && test -s "$KATHIKON_TOKEN_FILE"' sh "$odd" || fail 'env does not quote its paths'
 passed 'the directory can have any name'
 
-# This mv kills its caller instead of publishing the file $LAST.
+# This mv kills its caller instead of publishing the file $LAST. It first closes the inherited lock, because it can outlive the caller.
 cat >../dying/mv <<'SH'
 #!/bin/sh
-case $2 in */"$LAST") kill -KILL $PPID ;; *) exec /bin/mv "$@" ;; esac
+case $2 in */"$LAST") exec 9<&- && kill -KILL $PPID ;; *) exec /bin/mv "$@" ;; esac
 SH
 chmod +x ../dying/mv
 survives() { # FILE HOST ARGUMENT...
