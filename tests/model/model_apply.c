@@ -869,8 +869,10 @@ static uint32_t level_needed(uint16_t type, uint8_t version)
     switch (type) {
     case COMMAND_SESSION_OPEN: return version == 2 ? 2 : 6;
     case COMMAND_BATCH_OPEN: return 3;
-    case COMMAND_COMPLETE:
-    case COMMAND_CHANGE: return 4;
+    case COMMAND_COMPLETE: return 4;
+    case COMMAND_CHANGE: return version < 4 ? 4 : 5;
+    case COMMAND_USER_SET: return version == 2 ? 6 : 7;
+    case COMMAND_RETRY:
     case COMMAND_EXTEND:
     case COMMAND_QUEUE_ATTRIBUTES: return 5;
     case COMMAND_SNOOZE: return 6;

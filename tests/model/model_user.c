@@ -88,6 +88,10 @@ static enum kth_status apply_user_set(struct model *model, const struct command_
     bool adds = (set->what & USER_ADD_TOKEN) != 0 &&
                 (same == NULL || user == NULL || same->owner != user->number);
     if (user == NULL && !sets) return KTH_ERR_NOT_FOUND;
+    if (sets && set->version < user_rights_version(set->rights)) return KTH_ERR_INVALID;
+    if (sets && user != NULL && set->version < user_rights_version(user->rights)) {
+        return KTH_ERR_CONFLICT;
+    }
     enum kth_status status = adds ? token_fault(model, user, set, &gives_way) : KTH_OK;
     if (status != KTH_OK) return status;
     *outcome_out = adds ? USER_CHANGED : USER_SAME;

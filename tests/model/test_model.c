@@ -204,8 +204,8 @@ static void the_state_machine_and_the_model_agree(void **state)
 
 int main(int argc, char **argv)
 {
-    static struct options fixed[] = {
-        {1, 3000}, {2, 3000}, {17, 3000}, {20240601, 3000}, {34, 3000}};
+    static struct options fixed[] = {{1, 3000},        {2, 3000},  {17, 3000},
+                                     {20240601, 3000}, {34, 3000}, {3125518202, 3000}};
     static struct options given;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[0]),
@@ -213,6 +213,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[2]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[3]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[4]),
+        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[5]),
     };
     const struct CMUnitTest one[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &given),
