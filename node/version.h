@@ -1,9 +1,9 @@
 /* version.h - The node's version. A test checks that it matches the client library's version.
- * Between releases, the version is the number of the next release followed by "~dev". Debian sorts
- * such a version before the release itself. */
+ * Once the product changes after a release, the version is the number of the next release followed
+ * by "~dev". Debian sorts such a version before the release itself. */
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 
-#define NODE_VERSION "0.7.0~dev"
+#define NODE_VERSION "0.7.0"
 
 #endif

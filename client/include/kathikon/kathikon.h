@@ -49,7 +49,7 @@ extern "C" {
 #define KTH_MUST
 #endif
 
-#define KTH_VERSION "0.7.0~dev"
+#define KTH_VERSION "0.7.0"
 
 struct kth_client;
 
@@ -702,7 +702,7 @@ enum kth_missed {
 struct kth_new_schedule {
     size_t size;            /* Set by kth_new_schedule_init(). */
     const char *name;       /* 1 to 128 bytes of [A-Za-z0-9._:/-]. */
-    const char *cron;       /* Five cron fields, or @hourly, @daily, and so on. */
+    const char *cron;       /* Five cron fields, a name such as @daily, or "@every 90s". */
     const char *zone;       /* Time zone, such as "Europe/Berlin". NULL: UTC. */
     uint8_t missed;         /* enum kth_missed. Default: KTH_MISSED_ONCE. */
     bool skip_overlap;      /* Skip an occurrence if the previous job has not finished. */
