@@ -44,7 +44,7 @@ create_disks() { # STEP
   cp -r "$build/deb" "$files/build"
   case $1 in
   upgrade)
-    read -r version commit < <(tests/releases/build --list | tail -n 1)
+    read -r version commit < <(tests/releases/build --earlier | tail -n 1)
     released=$(tests/releases/deb "$version" "$commit")
     cp -r "$released" "$files/released"
     ;;

@@ -1,4 +1,4 @@
-# Upgrades a running node and worker from the Debian packages of the latest release.
+# Upgrades a running node and worker from the Debian packages of the previous release.
 # shellcheck shell=bash
 
 status() { kathikon --json cluster status | jq -r "$1"; }
