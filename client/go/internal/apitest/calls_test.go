@@ -55,6 +55,13 @@ func serve(t *testing.T, answers ...http.HandlerFunc) *server {
 	return s
 }
 
+// received returns the bodies of the requests so far. It takes the lock, because a handler can outlive the client's call.
+func (s *server) received() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.bodies
+}
+
 func says(status int, kind, text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", kind)
@@ -92,9 +99,9 @@ func TestOnlyNodesAnswerAndTheSameJobIsSentAgain(t *testing.T) {
 	if err := enqueue(t, kathikon.Config{URL: there.URL, Timeout: hang}); err != nil {
 		t.Fatal(err)
 	}
-	for _, body := range there.bodies {
-		if len(there.bodies) < 6 || body != there.bodies[0] {
-			t.Fatalf("not the same job six times: %q", there.bodies)
+	for _, body := range there.received() {
+		if len(there.received()) < 6 || body != there.received()[0] {
+			t.Fatalf("not the same job six times: %q", there.received())
 		}
 	}
 }
@@ -160,7 +167,7 @@ func TestAHungNodeCostsLittleAndAContextEndsACall(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	hangs := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	hung, good := serve(t, hangs), serve(t, made)
-	for len(hung.bodies) == 0 { // a client begins with any of them
+	for len(hung.received()) == 0 { // a client begins with any of them
 		if err := enqueue(t, kathikon.Config{URL: hung.URL + "," + good.URL, Timeout: hang}); err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +181,7 @@ func TestAHungNodeCostsLittleAndAContextEndsACall(t *testing.T) {
 	if _, err := clientOf(t, kathikon.Config{URL: good.URL}).Enqueue(context.Background(), why.Job); err != nil {
 		t.Fatal(err)
 	}
-	if first, again := hung.bodies[len(hung.bodies)-1], good.bodies[len(good.bodies)-1]; first != again {
+	if first, again := hung.received()[len(hung.received())-1], good.received()[len(good.received())-1]; first != again {
 		t.Fatalf("another job: %s, and then %s", first, again)
 	}
 }

@@ -38,7 +38,7 @@ func TestAJobIsSpooledAsItWasGivenWithTheTimeOfTheCall(t *testing.T) {
 	job := kathikon.NewJob{Task: "w", Args: "<a>", Options: kathikon.Options{ID: id, Delay: time.Minute, Meta: 1, Trace: "00-trace"}}
 	first, second := must(client.Enqueue(ctx, job)), must(client.Enqueue(ctx, job))
 	expect(t, id+" spooled new", first.ID, first.Outcome, second.Outcome)
-	expect(t, `{"args":"<a>","id":"`+id+`","meta":1,"schedule_in_ms":60000,"trace":"00-trace","worker":"w"}`, there.bodies[0])
+	expect(t, `{"args":"<a>","id":"`+id+`","meta":1,"schedule_in_ms":60000,"trace":"00-trace","worker":"w"}`, there.received()[0])
 	names, contents := spooled(directory)
 	expect(t, `1 {"args":"<a>","id":"`+id+`","meta_base64":"MQ==","schedule_in_ms":60000,"worker":"w"}`, len(names), contents[0])
 	expect(t, "true", must(strconv.ParseInt(names[0][:13], 10, 64)) <= <-received)
