@@ -146,16 +146,16 @@ paths_in = $(filter README.md client/% deploy/% docs/% node/% rpc/% tests/%,$(su
 # $(1): test, $(2): its script.
 define script_rule
 $(call passed,$(1)): $(2) $(PROGRAMS) $(call texts,tests/integration/shell tests/integration/http $(call paths_in,$(2)))
-	@$$(TEST) $$@ $$(REUSE) $(2) $(call argument_of,$(1))
+	@$$(TEST) $$@ $(2) $(call argument_of,$(1))
 endef
 $(foreach s,$(sort $(SCRIPTS) $(REPETITIONS) $(ALL_RELEASES)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
 # The conformance rows of one runtime.
 ROW_TESTS := $(addprefix rows/,$(PACKAGES) work libkathikon)
 $(call passed,$(ROW_TESTS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
-	@$(TEST) $@ $(REUSE) tests/integration/workers/test_workers.sh --runtime $*
+	@$(TEST) $@ tests/integration/workers/test_workers.sh --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
-	@$(TEST) $@ $(REUSE) tests/integration/workers/web_apps/run.sh
+	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
 # Only root can create a new system. This test is about installing packages, so it builds without optimization.
 NEW_MACHINE := $(if $(filter 0,$(shell id -u)),new_machine)
 # The product's sources matter to this test only through the system headers that they include.

@@ -8,7 +8,7 @@ check-slow:
 ready-repetitions ready-all-releases: $(NODE_TEST_PROGRAMS) $(RELEASED)
 run-all-releases: $(call passed,$(ALL_RELEASES))
 # One script runs the rows of all runtimes, because it limits how many workers run at once.
-run-repetitions: $(call passed,$(REPETITIONS) $(filter-out $(ROW_TESTS),$(ON_CHANGE)) $(SANITIZED) failover-20)
+run-repetitions: $(call passed,$(REPETITIONS) $(SANITIZED) failover-20)
 $(call passed,failover-20): $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
 	@$(TEST) $@ $< 20
 

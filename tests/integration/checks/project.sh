@@ -40,7 +40,7 @@ expect_ran() {
 
 # Gives the project the real makefiles, without packages, libraft or releases.
 take_makefiles() {
-  take Makefile tests/{check.mk,reuse.mk,slow.mk,bench/bench.mk,run.sh,report.sh}
+  take Makefile tests/{check.mk,slow.mk,bench/bench.mk,run.sh,report.sh}
   for script in deploy/{install-deps,libraft} tests/releases/build; do write "$script" '#!/bin/sh'; done
   mkdir -p client/include/kathikon && touch client/include/kathikon/kathikon.h
 }
