@@ -25,8 +25,8 @@ rows_pass() {
   [ "$1" != 0.5.0 ] || git show "$commit:$suite/rows.json" | jq 'map(select(.name != "lease presumed lost"))' >"$tree/$suite/rows.json"
   # A suite without the harness does not reserve its node's port.
   [ -e "$tree/tests/integration/harness/harness.py" ] || { pick_port && options=(--port "$port"); }
-  env -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" "${options[@]}" "${@:2}" ||
-    failed=1
+  in_own_session -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" "${options[@]}" \
+    "${@:2}" || failed=1
 }
 
 if [ "$*" = quick ]; then

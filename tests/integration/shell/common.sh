@@ -93,6 +93,13 @@ unless_hung() {
   timeout -k 5 $((60 * factor)) "$@"
 }
 
+# in_own_session ENV_ARGUMENT...: runs `env` in a new session, and waits for it. Linux divides the CPU equally between sessions
+# (autogroups). So a program that starts many sessions would starve if it stayed in the session of make and all other tests.
+in_own_session() {
+  setsid -w env --default-signal=INT,QUIT "$@" &
+  wait $!
+}
+
 # matches GREP_ARGUMENT...: grep -q for pipelines. It reads all input, so the writer gets no SIGPIPE, which would fail the pipeline.
 matches() {
   grep "$@" >/dev/null

@@ -6,11 +6,13 @@ import socket
 import struct
 from collections import Counter
 
+from nodes import FACTOR
 from proxy import HOSTS, IN_PLACE, Proxy, refusal
 
 REFUSALS = {"no leader": refusal(503, "urn:kathikon:unavailable", "no leader"), "full": IN_PLACE["memory"]}
 FAR_SECONDS = 0.8  # the response time of a distant node's readiness check
 PIECES = 20  # of a slow upload
+TIMEOUT_MAX_MS = 600_000  # the longest timeout that a node accepts
 SMALL_BYTES = 4096  # A smaller body is delayed as a whole, because its pieces would fall below the minimum upload rate.
 
 
@@ -87,6 +89,9 @@ class Link:
     async def _forward(self, head, body):
         if 0 < len(body) < SMALL_BYTES and self.fault == "slow":
             await asyncio.sleep(self.upload_seconds)
+        elif self.fault == "slow":
+            # A client with several nodes allows a fixed time for the commit, and the row has no time for a second upload.
+            head = re.sub(rb"(?<=timeout_ms=)\d+", lambda ms: b"%d" % min(int(ms[0]) * FACTOR, TIMEOUT_MAX_MS), head)
         reader, writer = await asyncio.open_connection("127.0.0.1", self.node.http)
         with contextlib.closing(writer):
             writer.write(re.sub(rb"(?im)^host:[^\r]*", b"Host: 127.0.0.1", head))  # The node accepts only its own address.

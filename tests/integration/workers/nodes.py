@@ -45,6 +45,6 @@ class Node:
 async def cluster(size, folder, **settings):
     """Starts a cluster without blocking the other rows, and yields its nodes with the leader first."""
     with contextlib.ExitStack() as stack:
-        servers = await asyncio.to_thread(stack.enter_context, harness.Cluster(size, folder, **settings))
+        servers = await asyncio.to_thread(stack.enter_context, harness.Cluster(size, folder, new_session=True, **settings))
         leader = await asyncio.to_thread(servers.leader)
         yield [Node(server) for server in sorted(servers, key=lambda server: server is not leader)]

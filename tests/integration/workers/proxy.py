@@ -186,7 +186,7 @@ class Proxy:
                     writer.write(IN_PLACE[do])
                     continue
                 wait = re.search(rb"wait_ms\D+(\d+)", head + body) if do == "end of poll" else None
-                delay_ms = int(wait[1]) if wait else 0
+                poll_ends_at = time.monotonic() + (int(wait[1]) / 1000 if wait else 0)
                 self.heartbeats += b"/heartbeat" in head
                 node = node or await asyncio.open_connection("127.0.0.1", self.http_port)
                 head = re.sub(rb"(?im)^host: *[\d.]+", b"Host: 127.0.0.1", head)  # The node accepts only its own address.
@@ -209,7 +209,7 @@ class Proxy:
                     head, body = with_body(head, {"jobs": [job for job in jobs if job["token"] != self.dropped]})
                 if do in TOLD_LEASE_MS and (jobs := json.loads(body).get("jobs")):
                     head, body = with_body(head, {"jobs": [{**job, "lease_ms": TOLD_LEASE_MS[do]} for job in jobs]})
-                    await asyncio.sleep(delay_ms / 1000)
+                    await asyncio.sleep(poll_ends_at - time.monotonic())
                 if do == "stale" and (jobs := json.loads(body).get("jobs")) and self.stale in (None, jobs[0]["token"]):
                     self.stale, jobs[0]["lease_ms"] = jobs[0]["token"], 500
                     head, body = with_body(head, {"jobs": jobs})

@@ -5,4 +5,4 @@
 speed_up_runtimes
 cd "$root" || exit 1
 
-env "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B tests/integration/workers/rig.py "$@" || fail 'see above'
+in_own_session "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B tests/integration/workers/rig.py "$@" || fail 'see above'
