@@ -14,6 +14,8 @@ def open_browser():
     for argument in ("headless=new", "disable-gpu", "disable-dev-shm-usage", "hide-scrollbars", "no-first-run", "renderer-process-limit=1",
                      "disable-background-networking", "disable-component-update", "disable-extensions"):
         options.add_argument("--" + argument)
+    # The driver kills only the wrapper script of the headless shell. With this option, the browser exits when the driver closes the pipe.
+    options.add_argument("--remote-debugging-pipe")
     if os.geteuid() == 0:
         options.add_argument("--no-sandbox")
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})

@@ -59,3 +59,8 @@ KTH_TENANTS=$(for node in ${nodes_tenants//,/ }; do http_of "$node" && echo; don
 export KTH_TENANTS
 [ $# -gt 0 ] || set -- discover
 env "$mark=1" /usr/bin/python3 -B -m unittest "$@" 2>&1 || fail 'see above'
+
+has_no_browser() {
+  [[ $(marked | xargs -r ps -o comm=) != *chrom* ]]
+}
+within 30 has_no_browser || fail 'the tests have left Chromium running'
