@@ -75,8 +75,11 @@ tar -xzf "$dist/kathikon-$version.tar.gz" -C "$scratch/elsewhere"
 (cd "$scratch/elsewhere" && tar -xzf "$dist/kathikon-elixir-$version.tar.gz") || exit 1
 diff -r -x README.md -x test "$scratch/elsewhere"/kathikon-{"elixir-$version","$version/client/elixir"} || fail 'the package for Elixir is another one'
 quietly make -C "$scratch/elsewhere/kathikon-$version" -n all tests install
-quietly make -C "$scratch/elsewhere/kathikon-$version" build/release/tests/unit/raft_fsm/base/test_job_id.o
-passed 'the sources are complete, without git'
+offline=(unshare --map-root-user --net env -u LIBRAFT_SOURCE -C "$scratch/elsewhere/kathikon-$version")
+quietly "${offline[@]}" deploy/libraft --source "$scratch/raft.tar.gz"
+expect_text "$scratch/elsewhere/kathikon-$version/raft_$(deploy/libraft --version).NOTICE" 'LGPL-3.0-linking-exception'
+quietly "${offline[@]}" make build/release/tests/unit/raft_fsm/base/test_job_id.o
+passed 'the sources are complete, without git or a network'
 
 speed_up_runtimes
 start_node node

@@ -17,13 +17,18 @@ PATH=$scratch/bin:$PATH
 mock curl "cp '$scratch/upstream' \"\${@: -2:1}\""
 "$root/deploy/libraft" --source original || fail 'cannot get the source archive'
 unset LIBRAFT_SOURCE
-mock apt-get "echo 'Debian|copy:$scratch/mirror/'"
+# apt has no lists, as in most container images, and its first repository is not Debian's.
+mkdir -p lists/partial
+printf 'deb copy:%s bookworm main\n' "$scratch"/{other,mirror} >sources.list
+printf 'Dir::%s "%s";\n' State::Lists "$scratch/lists" Cache "$scratch" Etc::SourceList "$scratch/sources.list" Etc::SourceParts /dev/null >apt.conf
+export APT_CONFIG=$scratch/apt.conf
 
 tar -xf original && tar -czf repacked raft-0.22.1
 echo >>raft-0.22.1/src/raft.c && tar -czf changed raft-0.22.1
 
 expect_source() {
   { clone/deploy/libraft --source taken 2>out && cmp taken "$1"; } || fail "the $1 archive was not taken: $(cat out)"
+  [ ! -s out ] || fail "the download succeeded, but printed errors: $(cat out)"
 }
 expect_error() {
   ! clone/deploy/libraft --source taken 2>out || fail "no error about: $1"
