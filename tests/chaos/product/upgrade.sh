@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Runs upgrade.py in a tree that has today's tests, but the packages and programs of an earlier release.
 #
-#   tests/chaos/product/upgrade.sh VERSION [COMMIT]     0.4.0 or later; the packages come from COMMIT, by default the release's
+#   tests/chaos/product/upgrade.sh [VERSION [COMMIT]]
+#
+# The default is each release that has the features that the test uses. The packages come from COMMIT, by default the release's.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../integration/shell/common.sh"
 # shellcheck source=tests/integration/shell/release.sh
 . "$root/tests/integration/shell/release.sh"
-release_choose "${1:?name a release}"
+release_choose "${1:-}" 0.4.0
 cd "$root" || exit 1
 
 commit=${2:-$(tests/releases/build --list | awk -v version="$version" '$1 == version { print $2 }')}

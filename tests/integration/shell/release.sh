@@ -1,12 +1,12 @@
 # release.sh - helpers for the tests that compare this tree with an earlier release; source it after common.sh.
 # shellcheck shell=bash disable=SC2154 # common.sh sets $root, $build and $scratch
 
-# release_choose [VERSION]: sets $version, and $release to the directory where that release is installed. Without a version, runs
-# the calling test once for each release, and exits.
+# release_choose [VERSION [OLDEST]]: sets $version, and $release to the directory where that release is installed. Without a version,
+# runs the calling test once for each release from OLDEST on, and exits.
 release_choose() {
   version=${1:-}
   if [ -z "$version" ]; then
-    for version in $("$root/tests/releases/build" --list | cut -d ' ' -f 1); do
+    for version in $("$root/tests/releases/build" --since "${2:-}"); do
       "$0" "$version" || fail "with release $version"
     done
     exit
