@@ -46,6 +46,11 @@ defmodule TokenTest do
 
   defp ask(client), do: Kathikon.request("GET", "/v1/cluster", nil, client: client)
 
+  with {:error, _} <- :gen_udp.open(0, [:inet6, ip: {0, 0, 0, 0, 0, 0, 0, 1}]) do
+    IO.puts("\nSKIPPED: this machine has no IPv6 loopback address")
+    @tag :skip
+  end
+
   test "an IPv6 address has brackets in the Host header" do
     {:ok, listener} = :gen_tcp.listen(0, [:binary, :inet6, ip: {0, 0, 0, 0, 0, 0, 0, 1}, active: false])
     {:ok, port} = :inet.port(listener)

@@ -342,7 +342,10 @@ class TransportTest < Minitest::Test
   end
 
   def test_an_ipv6_address_is_in_brackets_in_the_host_header
-    skip "this machine has no IPv6 loopback address" if Socket.ip_address_list.none?(&:ipv6_loopback?)
+    if Socket.ip_address_list.none?(&:ipv6_loopback?)
+      puts "\nSKIPPED: this machine has no IPv6 loopback address"
+      skip
+    end
     client(url = node(good, host: "::1")).enqueue("w")
     assert_includes @heads.first, "Host: #{url.delete_prefix("http://")}\r\n"
   end

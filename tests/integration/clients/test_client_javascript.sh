@@ -77,6 +77,7 @@ runtime() {
 }
 
 ipv6() {
+  grep -qs '^0*1 ' /proc/net/if_inet6 || { echo 'SKIPPED: this machine has no IPv6 loopback address' && return; }
   pick_port
   start_node ipv6 --listen_client "[::1]:$port"
   KATHIKON_NODES="[::1]:$port" unless_hung node heartbeat.mjs

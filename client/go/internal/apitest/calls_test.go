@@ -357,7 +357,8 @@ func TestAnIPv6AddressWorks(t *testing.T) {
 	clientOf(t, kathikon.Config{URL: "fd00::ab"})
 	listener, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
-		t.Skip("this machine has no IPv6 loopback address:", err)
+		fmt.Println("SKIPPED: this machine has no IPv6 loopback address")
+		t.Skip(err)
 	}
 	there := &httptest.Server{Listener: listener, Config: &http.Server{Handler: made}}
 	there.Start()

@@ -56,20 +56,37 @@ static bool takes(const char *host, uint16_t port)
     return code == 0;
 }
 
+/* Skips the rest of the test if this machine has no IPv6 loopback address. */
+static void require_ipv6(void)
+{
+    const struct sockaddr_in6 loopback = {.sin6_family = AF_INET6, .sin6_addr = in6addr_loopback};
+    int fd = socket(AF_INET6, SOCK_STREAM, 0);
+    bool is_bound = fd >= 0 && bind(fd, (const struct sockaddr *)&loopback, sizeof(loopback)) == 0;
+    if (fd >= 0) assert_int_equal(close(fd), 0);
+    if (is_bound) return;
+    print_message("SKIPPED: the IPv6 cases need the address ::1, which this machine lacks\n");
+    skip();
+}
+
+static void expect_listener_only_at(const char *host, const char *other_host)
+{
+    struct listeners listeners;
+    struct error err;
+    char text[64];
+    (void)snprintf(text, sizeof(text), "%s:0", host);
+    assert_int_equal(listen_at(text, NULL, &listeners, &err), KTH_OK);
+    assert_true(listeners.port > 0);
+    assert_true(takes(host, listeners.port));
+    assert_false(takes(other_host, listeners.port));
+    listeners_close(&listeners);
+}
+
 TEST(port_0_gives_a_free_port_that_takes_connections)
 {
-    static const char *const hosts[] = {"127.0.0.1", "[::1]"};
-    for (size_t i = 0; i < 2; i++) {
-        struct listeners listeners;
-        struct error err;
-        char text[64];
-        (void)snprintf(text, sizeof(text), "%s:0", hosts[i]);
-        assert_int_equal(listen_at(text, NULL, &listeners, &err), KTH_OK);
-        assert_true(listeners.port > 0);
-        assert_true(takes(hosts[i], listeners.port));
-        assert_false(takes(hosts[1 - i], listeners.port));
-        listeners_close(&listeners);
-    }
+    expect_listener_only_at("127.0.0.1", "127.0.0.2");
+    require_ipv6();
+    expect_listener_only_at("127.0.0.1", "[::1]");
+    expect_listener_only_at("[::1]", "127.0.0.1");
 }
 
 /* Of a socket that listens the system says these two in fields that have another meaning for connections. */
@@ -95,6 +112,7 @@ TEST(all_addresses_are_those_of_both_families)
 {
     struct listeners listeners;
     struct error err;
+    require_ipv6();
     assert_int_equal(listen_at("[::]:0", NULL, &listeners, &err), KTH_OK);
     assert_true(takes("[::1]", listeners.port));
     assert_true(takes("127.0.0.1", listeners.port));
@@ -105,6 +123,7 @@ TEST(all_addresses_of_a_name_have_one_port)
 {
     struct listeners listeners;
     struct error err;
+    require_ipv6();
     assert_int_equal(listen_at("127.0.0.1:0", "[::1]:0", &listeners, &err), KTH_OK);
     assert_int_equal(listeners.count, 2);
     assert_true(takes("127.0.0.1", listeners.port));
@@ -118,12 +137,12 @@ TEST(a_port_in_use_is_busy_and_named_and_nothing_stays_open)
     struct listeners other = {.count = 77};
     struct error err;
     char text[2][64];
-    assert_int_equal(listen_at("[::1]:0", NULL, &one, &err), KTH_OK);
+    assert_int_equal(listen_at("127.0.0.2:0", NULL, &one, &err), KTH_OK);
     (void)snprintf(text[0], sizeof(text[0]), "127.0.0.1:%u", one.port);
-    (void)snprintf(text[1], sizeof(text[1]), "[::1]:%u", one.port);
+    (void)snprintf(text[1], sizeof(text[1]), "127.0.0.2:%u", one.port);
     assert_int_equal(listen_at(text[0], text[1], &other, &err), KTH_ERR_BUSY);
     assert_int_equal(err.status, KTH_ERR_BUSY);
-    assert_non_null(strstr(err.text, "cannot listen on [::1]:"));
+    assert_non_null(strstr(err.text, "cannot listen on 127.0.0.2:"));
     assert_int_equal(other.count, 77);
     assert_false(takes("127.0.0.1", one.port));
     listeners_close(&one);
@@ -176,24 +195,26 @@ TEST(each_of_several_addresses_has_to_work)
 {
     struct listeners listeners;
     struct error err;
+    assert_int_equal(listen_to("127.0.0.1:0,198.51.100.1:7400,[::1]:0", &listeners, &err),
+                     KTH_ERR_NOT_FOUND);
+    assert_non_null(strstr(err.text, "cannot listen on 198.51.100.1:7400: "));
+    require_ipv6();
     assert_int_equal(listen_to("127.0.0.1:0, 127.0.0.2:0 [::1]:0", &listeners, &err), KTH_OK);
     assert_int_equal(listeners.count, 3);
     assert_true(takes("127.0.0.1", listeners.port));
     assert_true(takes("127.0.0.2", listeners.port));
     assert_true(takes("[::1]", listeners.port));
     listeners_close(&listeners);
-    assert_int_equal(listen_to("127.0.0.1:0,198.51.100.1:7400,[::1]:0", &listeners, &err),
-                     KTH_ERR_NOT_FOUND);
-    assert_non_null(strstr(err.text, "cannot listen on 198.51.100.1:7400: "));
 }
 
 TEST(what_another_address_covers_needs_no_socket)
 {
-    static const char *const texts[] = {"127.0.0.1:0 0.0.0.0:0", "0.0.0.0:0 [::]:0",
-                                        "[::]:0 [::1]:0 127.0.0.1:0", "127.0.0.1:0 127.0.0.1:0"};
+    static const char *const texts[] = {"127.0.0.1:0 0.0.0.0:0", "127.0.0.1:0 127.0.0.1:0",
+                                        "0.0.0.0:0 [::]:0", "[::]:0 [::1]:0 127.0.0.1:0"};
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
         struct listeners listeners;
         struct error err;
+        if (strchr(texts[i], '[') != NULL) require_ipv6();
         assert_int_equal(listen_to(texts[i], &listeners, &err), KTH_OK);
         assert_int_equal(listeners.count, 1);
         assert_true(takes("127.0.0.1", listeners.port));
