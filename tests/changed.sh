@@ -62,7 +62,8 @@ lint() {
 }
 
 if [ "${1:-}" = --lint ]; then
-  [ ! -e .git ] || ! lint | sort -u | sed "s|^|$areas: |" | grep .
+  [ -e .git ] || exec echo 'MISSING: this check needs a git clone'
+  ! lint | sort -u | sed "s|^|$areas: |" | grep .
   exit
 fi
 

@@ -1,7 +1,7 @@
 # The tests and linters of CI; included by the Makefile. Each goal is one dependency graph, so compilers, linters and tests run in
 # parallel, and a failure stops nothing that does not depend on it.
 #
-# Every test has a name, and its output is kept in build/<variant>/logs: in NAME.log if it passed, and otherwise in NAME.failed.
+# Every test has a name, and its output is kept in build/<variant>/logs: in NAME.log, NAME.failed or NAME.skipped.
 # NAME.log is also the test's target and its stamp, so a test that passed runs again only if something that it reads has changed.
 
 GOALS := test check unit integration lint sim asan tsan valgrind repetitions all-releases
@@ -33,8 +33,9 @@ VALGRIND := valgrind -q --error-exitcode=9 --leak-check=full --errors-for-leak-k
 TEST = $(TEST_ENV) V=$(V) tests/run.sh -w '$(WRAPPER)' -t 1500
 # A test that only computes can wait long for the CPU.
 COMPUTE = $(TEST) -t 7200 $@ $(NICE)
-# If a test's prerequisites alone decide its result, all clones share a pass.
-unless_passed = tests/support/unless-passed '$(1)'
+# If certain files alone decide a test's result, these goals share its pass between all clones.
+check check-changed: export REUSE_PASSES := 1
+unless_passed = $(if $(filter 1,$(REUSE_PASSES)),tests/support/unless-passed '$(1)')
 UNLESS_PASSED = $(call unless_passed,$^)
 
 # Returns the stamp files of the given tests. The name of a test program is its path, with or without $(B).
@@ -52,11 +53,9 @@ FAST := $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY)
 $(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt node/man client/man deploy/monitoring docs/reference)
 
 # These tests are costly, and run in one thread on a virtual disk and clock. A wrapper such as valgrind must start the test itself.
-DETERMINISTIC := $(MODEL) $(FUZZ_REPLAY) $(filter $(addprefix $(B)/tests/unit/,node/replica/% node/storage/test_wal_c% \
-  node/access/test_teams $(addprefix raft_fsm/test_,causes determinism scan_cost search snapshot)),$(UNIT))
-$(call passed,$(DETERMINISTIC)): private REUSE = $(if $(WRAPPER),,$(call unless_passed,$< $(INPUTS)))
-$(call passed,$(DETERMINISTIC)): private INPUTS = tests/golden
-$(call passed,$(FUZZ_REPLAY)): private INPUTS = tests/fuzz/corpus/$*
+DETERMINISTIC := $(MODEL) $(filter $(addprefix $(B)/tests/unit/,node/replica/% node/storage/test_wal_c% \
+  node/access/test_teams $(addprefix raft_fsm/test_,causes determinism scan_cost search)),$(UNIT))
+$(call passed,$(DETERMINISTIC)): private REUSE = $(if $(WRAPPER),,$(call unless_passed,$< tests/golden))
 
 $(call passed,$(SCENARIO)): $(SCENARIO) $(SCENARIOS)
 	@$(TEST) $@ $< $(SCENARIOS)
@@ -72,7 +71,7 @@ ROUNDS_envelope := 50000
 ROUNDS_sandbox_control := 20000
 ROUNDS_sqs_job := 20000
 $(call passed,$(FUZZ_REPLAY)): $(B)/logs/tests/fuzz/replay_%.log: $(B)/tests/fuzz/replay_% $(call texts,tests/fuzz/corpus)
-	@$(TEST) $@ $(REUSE) $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
+	@$(TEST) $@ $< -n $(or $(ROUNDS_$*),100) -s 1 tests/fuzz/corpus/$*
 
 # The test year/DAYS runs every workload for so many days of virtual time.
 $(B)/logs/year/%.log: $(YEAR)
@@ -85,7 +84,7 @@ $(call passed,valgrind): $(B)/tests/unit/raft_fsm/test_claim
 
 # Fails if an instruction count has grown beyond the recorded table. The other benchmarks only have to build.
 $(call passed,counts): tests/bench/counts.sh tests/bench/README.md $(BENCH) $(PEER_LOAD)
-	@CC='$(CC)' $(TEST) $@ $(UNLESS_PASSED) $<
+	@CC='$(CC)' $(TEST) $@ $<
 
 # ---- The simulator ----
 
@@ -96,8 +95,11 @@ PLANT_SEEDS := $(sort $(shell awk '$$1 == "seed" && $$2 > 100 { print $$2 }' tes
 SIM_REST    := sim/11+90 $(PLANT_SEEDS:%=sim/%+1) plants
 $(B)/logs/sim/%.log: $(SIM_MAIN)
 	@$(COMPUTE) $(UNLESS_PASSED) $< --seed $(subst +, --count ,$*) --jobs $(PARALLEL)
+# The plants are built from the sources, where they can reach code that the unchanged programs lack.
+PLANT_SOURCES := Makefile deploy/libraft raft_fsm node rpc client/include client/lib \
+  $(addprefix tests/,check.mk model sim support unit/node/replica)
 $(call passed,plants): tests/sim/planted.sh tests/sim/plants.txt $(SIM_MAIN) $(B)/tests/unit/node/replica/test_watchers
-	@$(COMPUTE) $(UNLESS_PASSED) $< $(BUILD)/planted 100 fencing-removed vote-forgotten woken-watch-stays
+	@$(COMPUTE) $(call unless_passed,$^ $(PLANT_SOURCES)) $< $(BUILD)/planted 100 fencing-removed vote-forgotten woken-watch-stays
 
 # ---- Integration tests ----
 
@@ -109,7 +111,7 @@ scripts = $(if $(wildcard tests/integration),$(foreach s,$(1),$(or $(wildcard te
   $(error there is no test script for $s))$(addprefix @,$(call argument_of,$s))))
 
 # The tests of `make test`. They need only the packages of `deploy/install-deps --test`.
-FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden readme)
+FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden@newest readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # These scripts cover packages, pages and other programs. They can read any file, and they start first, the longest at the front.
 LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks dashboard@test_pages.PagesTest client_python client_javascript \
@@ -117,7 +119,8 @@ LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks dashboard@test_pag
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
 SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows \
-  released_runbooks spool_releases intervals monitor operate overload_order),$(sort $(wildcard tests/integration/*/test_*.sh)))
+  released_runbooks spool_releases intervals monitor operate overload_order golden),$(sort $(wildcard tests/integration/*/test_*.sh))) \
+  $(call scripts,golden@newest golden@older)
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
 PACKAGES := python javascript ruby go elixir
@@ -130,14 +133,18 @@ $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build deploy/libraft
 	@$(NICE) $< '$(BUILD)' $* > $@
 ifeq ($(RELEASES),)
   LONG_SCRIPTS := $(filter-out $(call scripts,client_packages dist),$(LONG_SCRIPTS))
+  NO_RELEASES  := releases
 else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
     $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor \
     operate overload_order)
 endif
+$(call passed,releases):
+	@$(TEST) $@ echo 'MISSING: the tests of earlier releases and of the release files need a git clone'
 REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
-ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all released_runbooks)
+ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all \
+  $(addprefix released_runbooks@,$(if $(RELEASES),$(shell tests/releases/build --since 0.4.0))))
 
 SCRIPTS := $(LONG_SCRIPTS) $(COMPATIBILITY) $(SHORT_SCRIPTS)
 # A script reruns when any file that it mentions by path changes.
@@ -156,14 +163,17 @@ $(call passed,$(ROW_TESTS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
 	@$(TEST) $@ tests/integration/workers/test_workers.sh --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
 	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
-# Only root can create a new system. This test is about installing packages, so it builds without optimization.
-NEW_MACHINE := $(if $(filter 0,$(shell id -u)),new_machine)
-# The product's sources matter to this test only through the system headers that they include.
+# The test new_machine is about installing packages, so it builds without optimization. The product's sources matter to this test only
+# through the system headers that they include.
 $(BUILD)/system-headers: $(PROGRAMS)
 	@grep -rh --include='*.[ch]' '^#include <' raft_fsm rpc node client | LC_ALL=C sort -u > $@
 $(call passed,new_machine): Makefile $(BUILD)/system-headers \
   $(sort $(call texts,deploy tests/integration/shell tests/integration/packaging/new_machine_check.sh))
+ifeq ($(shell id -u),0)
 	@$(TEST) -t 3600 $@ $(UNLESS_PASSED) tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
+else
+	@$(TEST) $@ echo 'SKIPPED: only root can create a new system'
+endif
 $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 	@$(COMPUTE) env -u MAKEFLAGS deploy/deb/build '$(BUILD)' '$(VERSION)'
 
@@ -175,7 +185,8 @@ $(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(
   $(call texts,README.md client deploy docs node tests/integration)
 $(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
   $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
-$(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/*)
+$(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/* \
+  tests/support/skips)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
 $(B)/logs/tests/integration/http/test_http_cluster.sh.log: tests/integration/harness/harness.py
 $(B)/logs/tests/integration/http/test_http_api.sh.log: rpc/api/README.md docs/reference/http.md
@@ -257,7 +268,7 @@ endif
 # One fuzzer runs from a fixed seed, for a fixed number of inputs.
 $(call passed,libfuzzer): $(B)/tests/fuzz/fuzz_apply $(call texts,tests/fuzz/corpus/apply)
 	@rm -rf $(B)/fixed && mkdir $(B)/fixed
-	@$(TEST) $@ $(UNLESS_PASSED) setarch $(MACHINE) -R $< -seed=1 -runs=1000 -max_len=4096 -reload=0 -artifact_prefix=$(B)/ \
+	@$(TEST) $@ setarch $(MACHINE) -R $< -seed=1 -runs=1000 -max_len=4096 -reload=0 -artifact_prefix=$(B)/ \
 	  $(B)/fixed tests/fuzz/corpus/apply
 
 # ---- Lint ----
@@ -275,13 +286,13 @@ $(call passed,lint/areas): FORCE
 $(call passed,lint/slow): FORCE
 	@$(TEST) $@ tests/slow.sh --stale
 $(call passed,lint/self_test): $(sort $(call texts,tests/lint tests/support)) Makefile .clang-format .clang-tidy \
-  $(wildcard client/man/pages.awk raft_fsm/base/assert.h)
-	@$(COMPUTE) $(UNLESS_PASSED) tests/lint/self_test.sh
+  $(wildcard client/man/pages.awk raft_fsm/base/assert.h deploy/install-deps tests/*.mk tests/bench/bench.mk)
+	@$(COMPUTE) $(UNLESS_PASSED) env "TOOLS=$$(tests/lint/run.sh --tools)" tests/lint/self_test.sh
 
 # ---- The goals ----
 
 # The quick linters come first. The tests that mostly wait follow, so that those that only compute fill the end of the run.
-WAITING   := $(NEW_MACHINE) $(NODE_TESTS) $(CHAOS_TESTS) explore
+WAITING   := new_machine $(NODE_TESTS) $(NO_RELEASES) $(CHAOS_TESTS) explore
 COMPUTING := lint/self_test deb $(SIM_REST) year/365 $(LINT_COSTLY) counts valgrind $(SIM_FIRST) year/45 $(FAST)
 # Tests write no bytecode, so each of their Python processes would compile the package again.
 bytecode:

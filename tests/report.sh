@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
-# Runs a command that runs tests through make, and ends its output with a report: the costliest tests, the warnings, each failure
-# with the command that repeats it, and the totals. Exits with the command's exit code.
+# Runs a command that runs tests through make, and ends its output with a report: the costliest tests, the warnings, the skips, each
+# failure with the command that repeats it, and the totals. Exits with the command's exit code.
 #
-#   tests/report.sh COMMAND [ARGUMENT...]
+#   tests/report.sh [--strict] COMMAND [ARGUMENT...]     with --strict, a test that prints "MISSING: " fails the run
 #
-# Calls can be nested, and only the outermost call reports. run.sh appends the result of each test to the file $KTH_RESULTS.
+# Calls can be nested, and only the outermost call reports. Make appends the selected tests to the file $KTH_RESULTS, and run.sh
+# appends their results. Both identify a test by its log.
 set -uo pipefail
+strict=false
+[ "${1:-}" != --strict ] || { strict=true && shift; }
 [ -z "${KTH_RESULTS:-}" ] || exec "$@"
 
 work=$(mktemp -d) || exit 2
@@ -32,15 +35,48 @@ rerun_command() {
   echo "${words[*]} $1"
 }
 
-costly=$(sort -k 2,2nr "$KTH_RESULTS" |
-  awk '$1 == "pass" && $2 >= 10000 && ++shown <= 20 { printf "  %4d s of CPU in %4d s  %s\n", $2 / 1000, $3 / 1000, $4 }')
+# Prints LOG RESULT for each test that has not failed. A pass outranks the other results of a test, and otherwise the last one counts.
+# If make did not start a test, its stamp was up to date, unless a build has failed.
+final_results() {
+  failed_targets | awk '
+    FILENAME == "-" { failed[$0]; if (!/\.log$/) has_failed_build = 1; next }
+    $1 == "selected" { for (i = 2; i <= NF; i++) if (!($i in result)) result[$i] = has_failed_build ? "unstarted" : "reuse" }
+    $1 ~ /^(ok|skip|reuse)$/ && result[$2] != "ok" { result[$2] = $1 }
+    END { for (test in result) if (!(test in failed)) print test, result[test] }' - "$KTH_RESULTS" | sort
+}
+
+# name_of LOG: prints the test's name, after its variant unless that is the release build.
+name_of() {
+  sed -E 's|^.*/release/logs/||; s|^.*/([a-z]+)/logs/|\1/|; s|\.log$||' <<<"$1"
+}
+
+costly=$(sort -k 3,3nr "$KTH_RESULTS" |
+  awk '$1 ~ /^(ok|skip)$/ && $3 >= 10000 && ++shown <= 20 { printf "  %4d s of CPU in %4d s  %s\n", $3 / 1000, $4 / 1000, $5 }')
 [ -z "$costly" ] || printf '\nThe costliest tests:\n%s\n\n' "$costly"
-grep '^WARNING: ' "$KTH_RESULTS" | sort -u
+grep -a '^WARNING: ' "$KTH_RESULTS" | sort -u
 
 mapfile -t failures < <(failed_targets)
+declare -A count=([ok]=0 [skip]=0 [reuse]=0 [unstarted]=0)
+while read -r log result; do
+  if [ "$result" = skip ]; then
+    reasons=$("$(dirname "$0")/support/skips" "${log%.log}.skipped" | sort -u)
+    while read -r kind reason; do echo "$kind $(name_of "$log"): $reason"; done <<<"$reasons"
+    if $strict && grep -q '^MISSING: ' <<<"$reasons"; then
+      failures+=("$log") code=$((code ? code : 1))
+      continue
+    fi
+  elif [ "$result" = reuse ] && [ ! -e "$log" ] && [ ! -e "${log%.log}.skipped" ]; then
+    result=unstarted
+  fi
+  count[$result]=$((${count[$result]} + 1))
+done < <(final_results)
+[ "${count[reuse]}" -eq 0 ] || echo "REUSED: ${count[reuse]} of the tests did not run, because they have passed with the same inputs"
+[ "${count[unstarted]}" -eq 0 ] ||
+  echo "SKIPPED: ${count[unstarted]} of the tests did not run, because the build failed or because they have already passed"
+
 for target in "${failures[@]}"; do
   case $target in
-  *.log) echo "FAILED: ${target#*/logs/}" | sed 's/\.log$//' ;;
+  *.log) echo "FAILED: $(name_of "$target")" ;;
   *) echo "FAILED: building $target, so the tests that need this file did not run" ;;
   esac
   echo "  to repeat: $(rerun_command "$target")"
@@ -50,10 +86,5 @@ if [ "$code" -ne 0 ] && [ ${#failures[@]} -eq 0 ]; then
   echo "FAILED: the run stopped with exit code $code outside of a test; see the errors above"
 fi
 
-passed=$(awk '$1 == "pass" && !seen[$4]++ { count++ } END { print count + 0 }' "$KTH_RESULTS")
-if [ $((passed + ${#failures[@]})) -eq 0 ]; then
-  echo 'nothing to run: no test has changed'
-else
-  echo "$passed passed, ${#failures[@]} failed"
-fi
+echo "${count[ok]} passed, ${#failures[@]} failed, $((count[skip] + count[reuse] + count[unstarted])) skipped"
 exit "$code"

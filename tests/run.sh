@@ -4,8 +4,9 @@
 #   tests/run.sh [-t SECONDS] [-w WRAPPER] LOG PROGRAM [ARGUMENT...]
 #
 # The output of a passing test is saved in LOG (NAME.log). The output of a failing test is saved in NAME.failed and printed. V=1
-# always prints it. After SECONDS (default 300), the test and its children are stopped. A pass, and any output lines that start
-# with "WARNING: ", are appended to the file $KTH_RESULTS for report.sh.
+# always prints it. If the test skipped a part or reused a pass, its output is saved in NAME.skipped, so make starts the test again.
+# After SECONDS (default 300), the test and its children are stopped. The result, and any output lines that start with "WARNING: ",
+# are appended to the file $KTH_RESULTS for report.sh.
 set -uo pipefail
 
 limit=300 wrapper=()
@@ -22,14 +23,14 @@ shift
 name=${log#build/}
 name=${name/\/logs\///}
 name=${name%.log}
-out=${log%.log}.failed
+out=${log%.log}.failed skipped=${log%.log}.skipped
 mkdir -p "$(dirname "$log")"
 results=${KTH_RESULTS:-/dev/null}
 unset KTH_RESULTS
 # ThreadSanitizer writes its reports to files, because a test that kills nodes would not notice that a node died of a data race.
 races=$(realpath "${log%.log}.race")
 export TSAN_OPTIONS="${TSAN_OPTIONS:-}:log_path='$races'"
-rm -f "$log" "$races".*
+rm -f "$log" "$skipped" "$races".*
 
 start=$(date +%s%N)
 # timeout runs the program in a separate process group, so interrupts must be forwarded.
@@ -51,10 +52,18 @@ if [ "$code" -ne 0 ]; then
   exit 1
 fi
 cases=$(awk '/test\(s\) run\.$/ { n += $(NF - 2) } END { if (n) print n " tests, " }' "$out")
-report="ok    $name ($cases$took)"
+skips=$("$(dirname "$0")/support/skips" "$out") || exit 2
+result=ok
+if [ -n "$skips" ]; then
+  result=skip
+elif grep -aq '^REUSED: ' "$out"; then
+  result=reuse
+fi
+printf -v report '%-5s %s (%s)' "$result" "$name" "$cases$took"
 [ "${V:-0}" != 1 ] || report=$(cat "$out")$'\n'$report
 printf '%s\n' "$report"
-{ echo "pass $cpu_ms $wall_ms $name" && grep -a '^WARNING: ' "$out"; } >>"$results"
+{ echo "$result $log $cpu_ms $wall_ms $name" && grep -a '^WARNING: ' "$out"; } >>"$results"
+[ "$result" = ok ] || exec mv "$out" "$skipped"
 # The log is the test's stamp. It gets the start time, so that a file that was edited during the test makes the test run again.
 touch -d "@${start:0:-9}.${start: -9}" "$out"
 mv "$out" "$log"

@@ -82,19 +82,22 @@ for name; do [[ " $names " == *" $name "* ]] || die "there is no check '$name'; 
 mkdir -p "$directory" && exec {lock}<"$directory" || exit 2
 flock -n "$lock" || die "another run is using $directory"
 # The caller's settings could shorten a check, which would then be recorded as a full pass.
-unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED CHAOS_SEED FUZZ_SECONDS LANGUAGES \
+unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED CHAOS_SEED FUZZ_SECONDS LANGUAGES REUSE_PASSES \
   KTH_BUILD KTH_LINT_FILES "${!EXPLORE_@}" "${!SOAK_@}"
 trap 'echo "check-slow: interrupted; run it again to resume"; exit 130' INT TERM
 
-passed=0 failed=0 notes=()
+passed=0 failed=0 skipped=0 notes=()
 [ -z "$(git status --porcelain -- . ":!$list")" ] || notes+=('WARNING: your uncommitted changes were not checked')
 for row in "${rows[@]}"; do
   read -r commits name command <<<"$row"
   [ $# -eq 0 ] || [[ " $* " == *" $name "* ]] || continue
-  [ "$commits" -gt 0 ] || echo "== $name has already passed on this code"
-  if [ "$commits" -gt 0 ] && [ "$SECONDS" -ge $((minutes * 60)) ]; then
+  if [ "$commits" -eq 0 ]; then
+    skipped=$((skipped + 1))
+    notes+=("$name has already passed on this code")
+  elif [ "$SECONDS" -ge $((minutes * 60)) ]; then
+    skipped=$((skipped + 1))
     notes+=("$name is left for the next run")
-  elif [ "$commits" -eq 0 ] || run_check "$name" "$command"; then
+  elif run_check "$name" "$command"; then
     passed=$((passed + 1))
   else
     failed=$((failed + 1))
@@ -102,5 +105,5 @@ for row in "${rows[@]}"; do
   fi
 done
 git diff --quiet HEAD -- "$list" || notes+=("Commit $list, which records the passes.")
-printf '%s\n' "${notes[@]}" "$passed passed, $failed failed"
+printf '%s\n' "${notes[@]}" "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ]

@@ -81,7 +81,7 @@ fi
 awk '/^<!-- counts -->/ { inside = 1 } /^<!-- end of counts -->/ { inside = 0 } inside' "$table" >"$folder/then"
 then_compiler=$(sed -n 's/^Compiler: //p' "$folder/then")
 if [ "$compiler" != "$then_compiler" ]; then
-  printf 'NOT COMPARED: the counts in %s were made by "%s", this is "%s"\n' "$table" "$then_compiler" "$compiler"
+  printf 'SKIPPED: the counts in %s are those of "%s", but the compiler is "%s"\n' "$table" "$then_compiler" "$compiler"
   exit 0
 fi
 awk -v limit="$grown_percent" -v table="$table" '

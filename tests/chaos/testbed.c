@@ -25,6 +25,7 @@ static void leave_out(struct field *field, const char *format, ...)
     va_start(list, format);
     (void)vsnprintf(field->left_out + used, sizeof(field->left_out) - used, format, list);
     va_end(list);
+    (void)printf("\nSKIPPED: this machine does not allow %s\n", field->left_out + used);
 }
 
 /* ---- A node's process ---- */

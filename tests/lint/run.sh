@@ -3,7 +3,8 @@
 # self_test.sh shows that each can fail.
 #
 #   tests/lint/run.sh [CHECK...]              runs the given checks, or all
-#   tests/lint/run.sh CHECK... -- FILE...     limits the per-file checks to these files, and is silent on success
+#   tests/lint/run.sh CHECK... -- FILE...     limits the per-file checks to these files
+#   tests/lint/run.sh --tools                 prints a hash that changes if a linter or one of its variables changes
 #
 # `make lint` builds first. BUILD is the build directory (default build), and CC is the compiler (default gcc).
 # shellcheck disable=SC2317 # The checks are called indirectly, by name.
@@ -45,7 +46,7 @@ new_only() {
     comm -12 - <({ echo "$added" && git ls-files -z -o --exclude-standard | tr '\0' '\n'; } | sort)
   else
     cat >/dev/null
-    printf '\nWARNING: the linters for new files did not run, because they need a clone with its history\n' >&2
+    printf '\nMISSING: the linters for new files did not run, because they need a clone with its history\n' >&2
   fi
 }
 # Runs a command on the files listed on stdin. An empty list succeeds.
@@ -61,11 +62,20 @@ one_by_one() {
   each -n 1 -P "$cores" bash -c 'set -o pipefail; "$0" "$1"' "$1"
 }
 
+# Prints a hash of the installed tools, and of the variables that configure them.
+tools() {
+  {
+    type -P "$cc" g++ clang-format clang-tidy cppcheck codespell shellcheck mypy pyflakes3 elixir mix dialyzer go rubocop eslint node mandoc |
+      each stat -L -c '%n %s %Y'
+    env | sed -nE '/^(CPATH|C_INCLUDE_PATH|RUBOCOP_OPTS|SHELLCHECK_OPTS)=/p' | sort
+  } | sha256sum
+}
+
 # unless_passed FUNCTION SETUP: calls the function on each C file listed on stdin, except for the files that have passed before. A stamp
 # records each pass, under a hash of the file, all its headers, the function and the text SETUP.
 unless_passed() {
   local -x checker=$1 stamps=$cache/passed setup
-  setup="$2 $(declare -f "$1")"
+  setup="$2 $include_flags $(tools) $(declare -f "$1")"
   export -f "${1?}"
   mkdir -p "$stamps" && find "$stamps" -type f -mtime +90 -delete 2>/dev/null
   one_by_one unless_passed_one
@@ -75,7 +85,9 @@ unless_passed_one() {
   # shellcheck disable=SC2086
   hash=$({ echo "$setup" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' |
     xargs tail -v -c +1; } | sha256sum) || return 1
-  [ -e "$stamps/${hash%% *}" ] || { "$checker" "$1" && : >"$stamps/${hash%% *}"; }
+  [ ! -e "$stamps/${hash%% *}" ] || exec echo reused >>"$tally"
+  echo checked >>"$tally"
+  "$checker" "$1" && : >"$stamps/${hash%% *}"
 }
 
 # Formatting and clang-tidy's checks differ between versions, and two versions can demand conflicting changes. So these checks run
@@ -83,11 +95,11 @@ unless_passed_one() {
 clang_version=14
 is_tested_version() {
   "$1" --version | grep -q "version $clang_version\." && return 0
-  printf '(skipped: requires %s %s)\nWARNING: %s did not run, because it is not version %s\n' "$1" "$clang_version" "$1" "$clang_version"
+  echo "MISSING: $1 did not run, because it is not version $clang_version"
   return 1
 }
 
-# The other linters, with the Debian 12 versions that the sources pass. Findings from any other version are only warnings.
+# The other linters, with the Debian 12 versions that the sources pass. Findings from any other version fail only CI.
 declare -A readers=([cppcheck]='cppcheck 2.10' [spelling]='codespell 2.2' [scripts]='shellcheck 0.9' [python]='mypy 1.0' [elixir]='elixir 1.14' [ruby]='rubocop 1.39')
 may_fail() { # CHECK
   local reader version
@@ -149,7 +161,7 @@ libraft() {
 
 # Comments and documentation avoid the phrases in phrases.txt.
 phrases() {
-  { files ! -name LICENSE | each grep -Il . || true; } |
+  { files ! -name LICENSE ! -name '*.NOTICE' | each grep -Il . || true; } |
     each /usr/bin/python3 -B tests/lint/phrases.py tests/lint/phrases.txt
 }
 
@@ -214,7 +226,7 @@ size() {
 }
 
 spelling() {
-  files ! -name LICENSE ! -path '*/corpus/*' | each codespell --ignore-words=tests/lint/spelling.txt
+  files ! -name LICENSE ! -name '*.NOTICE' ! -path '*/corpus/*' | each codespell --ignore-words=tests/lint/spelling.txt
 }
 
 # Each string that the simulator's injected bugs replace must occur exactly once.
@@ -245,15 +257,16 @@ scripts() {
   [ -n "$all" ] || return 0
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
   [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
-  # The result for a script also depends on the files that scripts source, and on ShellCheck's version.
+  # The result for a script also depends on the files that scripts source, and on ShellCheck's version and settings.
   local -x script_setup
-  script_setup=$({ shellcheck --version && { only='' files -name '*.sh' | each grep -L '^#!' || true; } | each cat &&
+  script_setup=$({ tools && { only='' files -name '*.sh' -o -name '*shellcheckrc' | each grep -L '^#!' || true; } | each b2sum &&
     each sed -n 's/^ *# shellcheck .*source=\([^ ]*\).*/\1/p' <<<"$all" | sort -u | each cat; } | sha256sum)
   one_by_one scripts_one <<<"$all" && [ -z "$timed" ]
 }
 scripts_one() {
   local output
   output=$(tests/support/unless-passed "$1" env "SETUP=$script_setup" shellcheck -x "$1") || { echo "$output" && return 1; }
+  if [[ $output == REUSED:* ]]; then echo reused; else echo checked; fi >>"$tally"
 }
 
 # Finds undefined names and unused imports, and type-checks everything except tests. Each file outside the package is checked separately.
@@ -381,7 +394,7 @@ calls() {
 symbols() {
   local archive=$programs/libfsm.a outside
   if [ ! -e "$archive" ]; then
-    echo "(no $archive)"
+    echo "MISSING: $archive has not been built"
     return 0
   fi
   outside=$(nm -A "$archive" 2>/dev/null | awk '
@@ -484,33 +497,43 @@ analyzer() {
   product c | unless_passed analyzer_one "$settings" || bad=1
   # Findings in the older headers that a new test includes do not count.
   header_filter="(^|/)($({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|'))\$"
-  files -path './tests/*.c' | new_only | unless_passed analyzer_one "$settings" || bad=1
+  files -path './tests/*.c' | new_only | unless_passed analyzer_one "$settings $header_filter" || bad=1
   return "$bad"
 }
 
-# The files that decide the result of each costly check, apart from this directory and the system's packages.
-c_inputs='\.[ch]$|\.clang-'
+# The files that decide the result of each costly check. The common inputs include the linters' configuration files.
+common_inputs='^tests/lint/|^Makefile$|^deploy/libraft$|(^|/)[._][^/]*$|\.(cfg|ini|toml)$|package\.json$'
+c_inputs='\.[ch]$'
 declare -A inputs=([format]=$c_inputs [headers]='\.h$' [asserts]=$c_inputs [cppcheck]=$c_inputs [analyzer]=$c_inputs
-  [python]='\.py$|/run$|^client/python/' [elixir]='\.exs?$' [ruby]='\.(rb|gemspec)$|Rakefile$|/exe/' [javascript]='\.[cm]?js$'
-  [checkjs]='\.[cm]?[jt]s$|package\.json$')
+  [python]='\.pyi?$|/run$|^client/python/' [elixir]='\.exs?$|^client/elixir/' [ruby]='\.(rb|gemspec)$|Rakefile$|/exe/'
+  [javascript]='\.[cm]?js$' [checkjs]='\.[cm]?[jt]s$|\.json$')
 
-# Runs a check, unless it has passed with the same inputs. A pass with a warning is not recorded.
+# key_of CHECK: prints a hash of everything that can change the check's result. That includes which of its files count as new.
+key_of() {
+  local names
+  names=$(files ! -name '*.pyc' | grep -E "$common_inputs|${inputs[$1]}")
+  { echo "$1 $cc ${ANALYZER_NODES:-}" && tools && each b2sum /var/lib/dpkg/status <<<"$names" && new_only <<<"$names" 2>&1; } | sha256sum | cut -d ' ' -f 1
+}
+
+# Runs a check, unless it has passed with the same inputs. A pass is not recorded after a skip, or if an input was edited meanwhile.
 run_check() {
-  local hash output
+  local key output
   if [ -n "$only" ] || [ -z "${inputs[$1]:-}" ] || [ ! -e /var/lib/dpkg/status ]; then
     "$1"
     return
   fi
-  hash=$({
-    echo "$1 $cc ${ANALYZER_NODES:-}" && type -P "$cc" clang-format clang-tidy cppcheck mypy elixir rubocop eslint
-    files ! -name '*.pyc' | grep -E "^tests/lint/|^Makefile$|${inputs[$1]}" | each b2sum /var/lib/dpkg/status
-  } | sha256sum)
-  [ ! -e "$cache/passed/${hash%% *}" ] || return 0
+  key=$(key_of "$1")
+  [ ! -e "$cache/passed/$key" ] || { echo reused >>"$tally" && return; }
   output=$("$1" 2>&1) || { echo "$output" && return 1; }
   echo "$output"
-  [[ $output == *WARNING:* ]] || install -D /dev/null "$cache/passed/${hash%% *}"
+  [[ $output == *MISSING:* || $(key_of "$1") != "$key" ]] || install -D /dev/null "$cache/passed/$key"
 }
 
+[ "$*" != --tools ] || { tools; exit 0; }
+# A check with a cache appends "checked" or "reused" to this file for each lookup.
+tally=$(mktemp) || exit 2
+export tally
+trap 'rm -f -- "$tally"' EXIT
 checks=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do
   checks+=("$1")
@@ -529,10 +552,17 @@ for check in "${checks[@]}"; do
     ;;
   esac
   start=$SECONDS
+  : >"$tally"
   if output=$(run_check "$check" 2>&1); then
-    [ -n "$only" ] || printf 'lint  %-10s ok%s (%d s)\n' "$check" "${output:+ $output}" $((SECONDS - start))
+    if grep '^MISSING: ' <<<"$output"; then
+      printf 'lint  %-10s skipped\n' "$check"
+    elif [ "$(sort -u "$tally")" = reused ]; then
+      echo "REUSED: lint $check has passed with the same inputs"
+    elif [ -z "$only" ]; then
+      printf 'lint  %-10s ok%s (%d s)\n' "$check" "${output:+ $output}" $((SECONDS - start))
+    fi
   elif ! may_fail "$check"; then
-    printf '%s\nWARNING: lint %s has findings, which pass because the installed version is not %s\n' "$output" "$check" "${readers[$check]}"
+    printf '%s\nMISSING: lint %s has findings, which may be wrong because the installed version is not %s\n' "$output" "$check" "${readers[$check]}"
   else
     printf '%s\nlint  %-10s FAIL\n' "$output" "$check"
     failed=1

@@ -20,7 +20,7 @@ mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,unless-passed} tests/bench/bench.mk "$clean"
+cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,skips,unless-passed} tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"
@@ -113,17 +113,23 @@ if ! build "$clean" || ! tests=$("$clean/tests/lint/run.sh" 2>&1); then
   exit 1
 fi
 
+grep '^MISSING: ' <<<"$tests"
+
+for check in scripts asserts ruby; do
+  [[ $("$clean/tests/lint/run.sh" $check) == REUSED:* ]] || say "check $check does not report its reused pass"
+done
+
 # fault CHECK DESCRIPTION COMMANDS TEXT: runs COMMANDS in a copy of the clean project, and expects CHECK to fail and print TEXT.
 planted=0
 fault() {
   local tree=$work/fault output
-  ! grep -q "^lint  $1 .*(skipped:" <<<"$tests" || return 0
+  ! grep -q "^lint  $1 *skipped" <<<"$tests" || return 0
   rm -rf "$tree"
   cp -R "$clean" "$tree"
   (cd "$tree" && eval "$3") || say "cannot inject: $2"
   case $1 in symbols | binary) build "$tree" || say "cannot build: $2 ($(tail -1 "$tree/make.log"))" ;; esac
   planted=$((planted + 1))
-  if output=$("$tree/tests/lint/run.sh" "$1" 2>&1) && ! grep -q "^WARNING: lint $1 has findings" <<<"$output"; then
+  if output=$("$tree/tests/lint/run.sh" "$1" 2>&1) && ! grep -q "^MISSING: lint $1 has findings" <<<"$output"; then
     say "check $1 does not find: $2"
   elif ! grep -qF -- "$4" <<<"$output"; then
     say "check $1 fails on '$2' without printing '$4'; it printed: $output"
@@ -249,6 +255,7 @@ fault analyzer 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n -
 fault analyzer 'recursion in a new test that git tracks' "cp tests/test_old.c tests/test_a.c; git add tests" 'tests/test_a.c:1:5'
 fault analyzer 'a redundant expression in a new header of the tests' \
   "cp tests/old.h tests/new.h; sed -i s/old/new/ tests/test_new.c" 'misc-redundant-expression'
+fault scripts 'a stricter configuration, for files that passed before' "add deploy/.shellcheckrc enable=all" 'SC2250'
 fault analyzer 'a stricter configuration, for files that passed before' "sed -i 's/value: 70/value: 1/' .clang-tidy" 'readability-function-size'
 
 "$clean/tests/lint/run.sh" nonsense >/dev/null 2>&1 && say 'an unknown check is accepted'

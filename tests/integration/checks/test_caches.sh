@@ -72,7 +72,8 @@ passed 'a release is built again if its cached build is outdated, damaged or can
 # runs_after TEXT COUNT: sets the input of a test that passes for "good", and checks how often the test has run so far.
 runs_after() {
   mkdir -p inputs && echo "$1" >inputs/text
-  if "$root/tests/support/unless-passed" inputs sh -c 'echo >>runs; grep -q good inputs/text'; then [[ $1 == good* ]]; else [ "$1" = bad ]; fi ||
+  if "$root/tests/support/unless-passed" inputs sh -c 'echo >>runs; eval "${ALSO:-}"; grep -q good inputs/text' >"$out"
+  then [[ $1 == good* ]]; else [ "$1" = bad ]; fi ||
     fail "the result for '$1' is wrong"
   [ "$(wc -l <runs)" -eq "$2" ] || fail "after '$1', the test has not run $2 times"
 }
@@ -84,4 +85,9 @@ runs_after bad 3
 runs_after 'good again' 4
 touch -d '8 days ago' "$XDG_CACHE_HOME"/kathikon/passed/*
 runs_after good 5
-passed 'only a recent pass with the same inputs is reused'
+KTH_SEED=7 runs_after good 6
+ALSO='echo "SKIPPED: a part"' runs_after 'good in part' 7
+runs_after 'good in part' 8
+ALSO='echo good >inputs/text' runs_after 'good until it was edited' 9
+runs_after 'good until it was edited' 10
+passed 'only a recent and complete pass with the same inputs is reused'

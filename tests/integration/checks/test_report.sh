@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tests that one run of make reports every failure, each with a command that repeats it (tests/run.sh and tests/report.sh).
+# Tests that one run of make reports every failure with a command that repeats it, and counts only what ran (tests/run.sh and
+# tests/report.sh).
 # shellcheck disable=SC2016 source=tests/integration/checks/project.sh # Other shells expand the quoted variables.
 . "$(dirname "${BASH_SOURCE[0]}")/project.sh"
 take_makefiles
@@ -9,8 +10,13 @@ write tests/unit/raft_fsm/test_bad.c '#include <stdio.h>' 'int main(void) { retu
 write tests/unit/raft_fsm/test_warning.c 'int main(void) { int unused; return 0; }'
 unit=(make unit DEVELOPER=1 VARIANT=debug BUILD=build/other NEXT_TEST=)
 
+# expect_totals TEXT: the report ends with this line. Only make's own error may follow it.
+expect_totals() {
+  [ "$(grep -v '^make: ' "$out" | tail -n 1)" = "$1" ] || fail "the report does not end with '$1': $(cat "$out")"
+}
+
 fails "${unit[@]}" --eval 'ready-unit: build/other/debug/tests/unit/raft_fsm/test_warning'
-expect_text "$out" '1 passed, 2 failed'
+expect_totals '1 passed, 2 failed, 1 skipped'
 mapfile -t commands < <(sed -n 's/^  to repeat: //p' "$out")
 fails sh -c "${commands[0]}"
 expect_text "$out" 'a wrong result'
@@ -20,8 +26,25 @@ passed 'a failed build and a failed test are both reported, and their commands r
 
 for test in bad warning; do cp tests/unit/raft_fsm/test_{good,$test}.c; done
 succeeds "${unit[@]}"
-expect_text "$out" '2 passed, 0 failed'
+expect_totals '2 passed, 0 failed, 1 skipped'
+expect_text "$out" 'REUSED: 1 of the tests'
 passed 'the next run repeats only the failures'
+
+# in_new_clone GOAL...: runs each goal with one deterministic test in place of its own tests, after deleting the stamps.
+write tests/unit/raft_fsm/test_search.c 'int main(void) { return 0; }'
+mkdir tests/golden
+write only-search '#!/bin/sh' 'case $* in *run-*) exec make VARIANT=debug build/debug/logs/tests/unit/raft_fsm/test_search.log ;; esac'
+in_new_clone() {
+  rm -rf build/debug/logs
+  for goal; do succeeds tests/report.sh make "$goal" SIDE_BY_SIDE=./only-search COVERED=; done
+}
+in_new_clone check && expect_totals '1 passed, 0 failed, 0 skipped'
+in_new_clone check && expect_totals '0 passed, 0 failed, 1 skipped'
+expect_text "$out" 'REUSED: 1 of the tests'
+for goal in test coverage; do
+  in_new_clone check $goal && expect_totals '1 passed, 0 failed, 0 skipped'
+done
+passed "another clone's pass counts as skipped, and neither make test nor make coverage reuses it"
 
 take .ci/run
 write Makefile 'test: build/release/logs/first.log' 'check: build/release/logs/second.log' \
@@ -32,6 +55,42 @@ touch second
 fails .ci/run
 expect_text "$out" 'FAILED: first'
 passed 'CI continues after a failure of make test, and still fails'
+
+write Makefile 'test check: build/release/logs/only.log' '%.log: ; @tests/run.sh $@ sh only'
+write only true
+succeeds .ci/run
+write only 'echo "SKIPPED: there is no IPv6"'
+succeeds .ci/run
+expect_text "$out" 'SKIPPED: only: there is no IPv6'
+expect_totals '0 passed, 0 failed, 1 skipped'
+write only 'echo "MISSING: a program"'
+succeeds tests/report.sh make test
+expect_totals '0 passed, 0 failed, 1 skipped'
+fails .ci/run
+expect_text "$out" 'MISSING: only: a program'
+expect_totals '0 passed, 1 failed, 0 skipped'
+write only '[ -e installed ] || echo "MISSING: a package of make check"' 'touch installed'
+succeeds .ci/run
+expect_totals '1 passed, 0 failed, 0 skipped'
+write only '[ -e tried ] || { touch tried; exit 1; }'
+fails .ci/run
+expect_totals '0 passed, 1 failed, 0 skipped'
+passed 'CI ignores old stamps, reports the reason for a skip, and fails if something stays missing or a test is flaky'
+
+write skip.c '#include "tests/support/test.h"' 'TEST(skips) { skip(); }'
+succeeds gcc -I"$root" skip.c "$root/tests/support/test_main.c" -lcmocka -o skip
+write test_skip.py 'import unittest' 'class Test(unittest.TestCase):' '  def test(self): self.skipTest("no")'
+write skip.rb 'require "minitest/autorun"' 'describe("a") { it("skips") { skip } }'
+write skip.js 'require("node:test").skip("skips");'
+write skip.exs 'ExUnit.start()' 'defmodule A do' 'use ExUnit.Case' '@tag :skip' 'test "skips", do: :ok' end
+write skip_test.go 'package skip' 'import "testing"' 'func TestSkip(t *testing.T) { t.Skip() }'
+for command in ./skip '/usr/bin/python3 -m '{unittest,pytest}' test_skip.py' 'ruby skip.rb' 'node skip.js' 'elixir skip.exs' \
+  'go test -v -vet=off skip_test.go'; do
+  fails tests/report.sh --strict tests/run.sh skip.log sh -c "$command"
+  expect_text "$out" 'a reason for 1 of the cases'
+done
+succeeds tests/report.sh --strict tests/run.sh skip.log sh -c 'echo "SKIPPED: a reason" && ./skip'
+passed 'a case that any test framework skips without a reason fails CI'
 
 fails tests/report.sh false
 expect_text "$out" '0 passed, 1 failed'

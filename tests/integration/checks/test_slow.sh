@@ -28,6 +28,7 @@ commit
 echo 'exit 1' >>check
 SOAK_MINUTES=1 succeeds tests/slow.sh build/slow
 expect_ran second
+expect_text "$out" '1 passed, 0 failed, 2 skipped'
 expect_text "$out" 'uncommitted changes were not checked'
 git checkout -q check
 succeeds tests/slow.sh --stale

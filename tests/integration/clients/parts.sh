@@ -64,6 +64,7 @@ run_parts() {
   local part
   for part; do
     (trap 'jobs -pr | xargs -r kill -KILL' EXIT && "$part") >"$scratch/part" 2>&1 || fail "$part: $(cut -c 1-1000 "$scratch/part")"
+    "$root/tests/support/skips" "$scratch/part"
     passed "$part"
   done
 }

@@ -3,7 +3,7 @@
 # and a realistic application. Arguments select parts by name. The tests use the first Go on the PATH, and no network.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
-export HOME=$scratch GOPROXY=off GOTOOLCHAIN=local GOWORK=auto GOSUMDB=off GOFLAGS='-modcacherw -trimpath'
+export HOME=$scratch GOPROXY=off GOTOOLCHAIN=local GOWORK=auto GOSUMDB=off GOFLAGS='-modcacherw -trimpath -count=1'
 export GOPATH=$scratch/gopath GOMODCACHE=$scratch/modules XDG_CONFIG_HOME=$scratch/config GIT_CONFIG_GLOBAL=$scratch/gitconfig
 package=$root/client/go programs=$root/tests/integration/clients/go
 
@@ -19,7 +19,7 @@ generated() {
 }
 
 suite() {
-  GOFLAGS='' run_suite go go test -race -count=1 ./...
+  GOFLAGS='' run_suite go go test -v -race -count=1 ./...
 }
 
 tls() {

@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/packaging/contents.sh
 . "$root/tests/integration/packaging/contents.sh"
+typescript=$("$root/tests/support/environment" locked "$root/tests/lint/typescript") || fail 'cannot install TypeScript 5'
 export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'
 export PIP_NO_INDEX=1 npm_config_offline=true # what asks a registry fails, as without a network
@@ -89,10 +90,7 @@ compiles commonjs --module commonjs --moduleResolution node
 compiles module --module es2022 --moduleResolution node
 compiles module --module node16 --moduleResolution node16
 compiles module --module nodenext --moduleResolution nodenext
-case $(tsc --version) in
-*' 4.'*) echo '(moduleResolution bundler: left out, it came with TypeScript 5)' ;;
-*) compiles module --module esnext --moduleResolution bundler ;;
-esac
+PATH=$typescript/node_modules/.bin:$PATH compiles module --module esnext --moduleResolution bundler
 
 # The tree's package.json is what npm reads in a clone, the inner one what `npm pack` reads. They say the same.
 (cd "$root" && quietly node -e '

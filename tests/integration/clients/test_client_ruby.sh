@@ -62,7 +62,7 @@ if [ $# -eq 0 ]; then
   if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
     set -- "$@" rails rails_steps rails_queues
   else
-    echo "Rails is not tested, because $(command -v ruby) does not have it"
+    echo "MISSING: Rails is not tested, because $(command -v ruby) does not have it"
   fi
 fi
 run_parts "$@"

@@ -263,7 +263,7 @@ static bool start_with_quota(struct cluster *cluster, const char *conf, const ch
     cluster_data(cluster, 0, data);
     (void)snprintf(image, sizeof(image), "%s/image", cluster->folder);
     if (!disk_mount_quota(data, image, quota, why)) {
-        print_message("no btrfs here, the shim alone has shown it: %s\n", why);
+        print_message("SKIPPED: the quota cases cannot mount btrfs: %s\n", why);
         cluster_free(cluster);
         return false;
     }

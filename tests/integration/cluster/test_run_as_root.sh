@@ -5,7 +5,7 @@
 cd "$scratch" || exit 1
 
 if [ "$(id -u)" -ne 0 ] || ! install -d -m 700 -o nobody service service/{empty,spool}; then
-  echo 'skipped: only root can create files for another user'
+  echo 'SKIPPED: only root can create files for another user'
   exit 0
 fi
 rejoin() { # DIRECTORY

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Today's programs open what each release stored (tests/golden/VERSION, written by tests/releases/golden), find the same content, and
 # continue to work with it: the data directory, the backup, the dump and the spool. No check may depend on the age of the data.
+#
+#   tests/integration/compat/test_golden.sh [newest | older]      the default is every release
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/release.sh
@@ -416,7 +418,13 @@ spool_and_dump() {
   passed "the dump of $version"
 }
 
-for golden in tests/golden/*/node.tar.gz; do
+mapfile -t archives < <(printf '%s\n' tests/golden/*/node.tar.gz | sort -V)
+case ${1:-} in
+newest) archives=("${archives[-1]}") ;;
+older) unset 'archives[-1]' ;;
+?*) fail "expected newest or older, not '$1'" ;;
+esac
+for golden in "${archives[@]}"; do
   golden=$(dirname "$golden")
   version=${golden##*/}
   here=$scratch/$version
@@ -426,6 +434,7 @@ for golden in tests/golden/*/node.tar.gz; do
   backup
   spool_and_dump
 done
+[ "${1:-}" != newest ] || exit 0
 
 # ---- Feature level 4: snapshot file version 2, and the payloads that follow it in a backup ----
 

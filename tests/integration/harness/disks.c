@@ -77,14 +77,15 @@ static bool run(const char *const *argv, char why[256])
 
 bool disk_mount_quota(const char *path, const char *image, const char *quota, char why[256])
 {
-    const char *const format[] = {"mkfs.btrfs", "-q", "-f", "-m", "single", image, NULL};
+    const char *const format[] = {"/sbin/mkfs.btrfs", "-q", "-f", "-m", "single", image, NULL};
     const char *const mount_it[] = {"mount", "-t", "btrfs", "-o", "loop", image, path, NULL};
     const char *const enable[] = {"btrfs", "quota", "enable", path, NULL};
     int fd = open(image, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     PROCESS_CHECK(fd >= 0 && ftruncate(fd, 128 << 20) == 0);
     (void)close(fd);
     PROCESS_CHECK(mkdir(path, 0700) == 0);
-    if (!run(format, why) || !run(mount_it, why)) {
+    if (!run(format, why)) process_fail("mkfs.btrfs: %s", why);
+    if (!run(mount_it, why)) {
         PROCESS_CHECK(rmdir(path) == 0);
         return false;
     }

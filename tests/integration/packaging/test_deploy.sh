@@ -137,27 +137,25 @@ done
 passed 'make install is complete: programs, manual pages, and a library that C and C++ can use'
 
 expect_text "$to/lib/systemd/system/kathikond.service" 'ExecStart=/opt/kathikon/bin/kathikond '
-if command -v systemd-analyze >/dev/null; then
-  mkdir "$scratch/units"
-  for unit in "$to"/lib/systemd/system/*; do
-    sed "s|/opt/kathikon|$to|; /^Documentation=/d" "$unit" >"$scratch/units/${unit##*/}"
-  done
-  systemd-analyze verify "$scratch"/units/* >"$scratch/out" 2>&1 || fail "the units: $(cat "$scratch/out")"
-  [ ! -s "$scratch/out" ] || fail "the units: $(cat "$scratch/out")"
-  passed 'systemd reads the units without a warning'
+mkdir "$scratch/units"
+for unit in "$to"/lib/systemd/system/*; do
+  sed "s|/opt/kathikon|$to|; /^Documentation=/d" "$unit" >"$scratch/units/${unit##*/}"
+done
+systemd-analyze verify "$scratch"/units/* >"$scratch/out" 2>&1 || fail "the units: $(cat "$scratch/out")"
+[ ! -s "$scratch/out" ] || fail "the units: $(cat "$scratch/out")"
+passed 'systemd reads the units without a warning'
 
-  # setting UNIT KEY: prints the value that systemd derives from the unit file.
-  setting() {
-    SYSTEMD_UNIT_PATH=$scratch/units: SYSTEMD_LOG_LEVEL=debug systemd-analyze verify --man=no "$1" 2>&1 | sed -n "s/^\s*$2: //p" | head -n 1
-  }
-  for template in "$to"/lib/systemd/system/*@.service; do
-    unit=$(basename "$template" .service)
-    user=$(setting "${unit}mail.service" User)
-    [[ $user == *mail ]] || fail "all instances of $unit share the account '$user'"
-    [ "$user" != mail ] || ! grep -q '^RemoveIPC=yes' "$template" || fail "$unit removes the IPC objects of the application's account"
-  done
-  passed "each instance of a unit has a separate account, and keeps the IPC objects of an application's account"
-fi
+# setting UNIT KEY: prints the value that systemd derives from the unit file.
+setting() {
+  SYSTEMD_UNIT_PATH=$scratch/units: SYSTEMD_LOG_LEVEL=debug systemd-analyze verify --man=no "$1" 2>&1 | sed -n "s/^\s*$2: //p" | head -n 1
+}
+for template in "$to"/lib/systemd/system/*@.service; do
+  unit=$(basename "$template" .service)
+  user=$(setting "${unit}mail.service" User)
+  [[ $user == *mail ]] || fail "all instances of $unit share the account '$user'"
+  [ "$user" != mail ] || ! grep -q '^RemoveIPC=yes' "$template" || fail "$unit removes the IPC objects of the application's account"
+done
+passed "each instance of a unit has a separate account, and keeps the IPC objects of an application's account"
 CFLAGS=$sanitize deploy/install-check "$scratch/root" /opt/kathikon /opt/kathikon/lib >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 for shell in bash zsh; do
   "$to/bin/kathikon" completion "$shell" >"$scratch/completion" || fail "completion $shell"
@@ -199,12 +197,10 @@ for unit in "$to"/lib/systemd/system/{kathikond,*@}.service; do
 done
 passed 'the units restart without a limit, except for a stopped worker and a node without its data'
 
-if command -v systemd-analyze >/dev/null; then
-  for unit in "$to"/lib/systemd/system/*.service; do
-    exposure=$(systemd-analyze security --offline=true --no-pager "$unit" 2>/dev/null |
-      sed -n 's/.*Overall exposure level for [^:]*: \([0-9.]*\).*/\1/p')
-    awk -v e="${exposure:-10}" 'BEGIN { exit !(e <= 2.0) }' || fail "the exposure of ${unit##*/} is $exposure, over 2.0"
-    grep -qx 'LimitCORE=0' "$unit" || fail "${unit##*/}: a core dump may hold tokens"
-  done
-  passed 'the units: exposure 2.0 at most by systemd-analyze security, and no core dumps'
-fi
+for unit in "$to"/lib/systemd/system/*.service; do
+  exposure=$(systemd-analyze security --offline=true --no-pager "$unit" 2>/dev/null |
+    sed -n 's/.*Overall exposure level for [^:]*: \([0-9.]*\).*/\1/p')
+  awk -v e="${exposure:-10}" 'BEGIN { exit !(e <= 2.0) }' || fail "the exposure of ${unit##*/} is $exposure, over 2.0"
+  grep -qx 'LimitCORE=0' "$unit" || fail "${unit##*/}: a core dump may hold tokens"
+done
+passed 'the units: exposure 2.0 at most by systemd-analyze security, and no core dumps'

@@ -23,7 +23,7 @@ run_example() {
 if /usr/bin/python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
   run_example
 else
-  echo 'skipped: the example needs Python 3.11'
+  echo 'MISSING: the example needs Python 3.11'
 fi
 
 for directory in raft_fsm rpc client node tests deploy docs; do

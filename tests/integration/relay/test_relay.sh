@@ -378,12 +378,10 @@ sql "INSERT INTO kathikon_outbox (worker) VALUES ('served')"
   eval "'$kathikon' $start --exit-when-idle 100ms" 2>"$scratch/said"
 ) || fail "the settings of the service are refused: $start: $(cat "$scratch/said")"
 expect_text "$scratch/said" 'new=1'
-if command -v systemd-analyze >/dev/null; then
-  ln -s "$build" "$scratch/bin" # The build's path may contain spaces.
-  sed "s|/usr/local/bin|$scratch/bin|; /^Documentation=/d" "$unit" >"$scratch/kathikon-relay@app.service"
-  systemd-analyze verify "$scratch/kathikon-relay@app.service" >"$scratch/out" 2>&1 || fail "the unit: $(cat "$scratch/out")"
-  [ ! -s "$scratch/out" ] || fail "the unit: $(cat "$scratch/out")"
-fi
+ln -s "$build" "$scratch/bin" # The build's path may contain spaces.
+sed "s|/usr/local/bin|$scratch/bin|; /^Documentation=/d" "$unit" >"$scratch/kathikon-relay@app.service"
+systemd-analyze verify "$scratch/kathikon-relay@app.service" >"$scratch/out" 2>&1 || fail "the unit: $(cat "$scratch/out")"
+[ ! -s "$scratch/out" ] || fail "the unit: $(cat "$scratch/out")"
 mapfile -t command < <(/usr/bin/python3 -c 'import sys, yaml
 spec = yaml.safe_load(open("deploy/kubernetes/relay.yaml"))["spec"]
 assert spec["replicas"] == 2 and spec["selector"]["matchLabels"].items() <= spec["template"]["metadata"]["labels"].items()

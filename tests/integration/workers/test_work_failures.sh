@@ -180,10 +180,8 @@ job=$(enqueue default --args served)
   eval "'$kathikon' $start --max-jobs 1"
 ) || fail "the settings of the service are refused: $start"
 [ "$(field "$job" .result)" = served ] || fail 'the service does not do its job'
-if command -v systemd-analyze >/dev/null; then
-  ln -s "$build" "$scratch/bin" # The build's path may contain spaces.
-  sed "s|/usr/local/bin|$scratch/bin|; /^Documentation=/d" "$unit" >"$scratch/kathikon-work@mail.service"
-  systemd-analyze verify "$scratch/kathikon-work@mail.service" >"$scratch/out" 2>&1 || fail "the unit: $(cat "$scratch/out")"
-  [ ! -s "$scratch/out" ] || fail "the unit: $(cat "$scratch/out")"
-fi
+ln -s "$build" "$scratch/bin" # The build's path may contain spaces.
+sed "s|/usr/local/bin|$scratch/bin|; /^Documentation=/d" "$unit" >"$scratch/kathikon-work@mail.service"
+systemd-analyze verify "$scratch/kathikon-work@mail.service" >"$scratch/out" 2>&1 || fail "the unit: $(cat "$scratch/out")"
+[ ! -s "$scratch/out" ] || fail "the unit: $(cat "$scratch/out")"
 passed 'a worker runs as a service, with its settings in one file'

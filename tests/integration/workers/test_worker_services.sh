@@ -36,7 +36,5 @@ while IFS= read -r program; do
   wait "$worker" || fail "$program ended with $? after SIGTERM: $(cat "$scratch/worker")"
   passed "as a service: $program"
 done < <(sed -n 's/^#\?PROGRAM="\(.*\)"/\1/p' deploy/systemd/app.conf)
-if command -v systemd-analyze >/dev/null; then
-  exposure=$(systemd-analyze security --offline=true --no-pager "$unit" 2>/dev/null | sed -n 's/.*exposure level for [^:]*: \([0-9.]*\).*/\1/p')
-  awk -v e="${exposure:-10}" 'BEGIN { exit !(e <= 2.0) }' || fail "the exposure of the unit is $exposure, over 2.0"
-fi
+exposure=$(systemd-analyze security --offline=true --no-pager "$unit" 2>/dev/null | sed -n 's/.*exposure level for [^:]*: \([0-9.]*\).*/\1/p')
+awk -v e="${exposure:-10}" 'BEGIN { exit !(e <= 2.0) }' || fail "the exposure of the unit is $exposure, over 2.0"

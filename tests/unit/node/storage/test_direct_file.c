@@ -50,6 +50,13 @@ static int teardown(void **state)
     return 0;
 }
 
+static void require_direct_io(const struct rig *rig)
+{
+    if (rig->direct != NULL) return;
+    print_message("SKIPPED: the temporary directory does not support O_DIRECT\n");
+    skip();
+}
+
 static void check_file(const struct rig *rig)
 {
     uint8_t *found = malloc(FILE_BYTES);
@@ -75,9 +82,9 @@ TEST(what_is_written_in_any_pieces_is_in_the_file)
 {
     struct rig *rig = *state;
     struct prng prng;
+    require_direct_io(rig);
     uint8_t *bytes = malloc(FILE_BYTES);
     uint64_t offset = 0;
-    if (rig->direct == NULL) skip(); /* this file system has no such writes */
     assert_non_null(bytes);
     prng_init(&prng, 1);
     prng_fill(&prng, bytes, FILE_BYTES);
@@ -96,7 +103,7 @@ TEST(a_write_that_ends_within_a_page_is_left_to_others_and_seen_afterwards)
     struct rig *rig = *state;
     static const uint8_t text[] = "not a whole page";
     struct slice piece = slice_of(text, sizeof(text));
-    if (rig->direct == NULL) skip();
+    require_direct_io(rig);
     assert_int_equal(put(rig, 0, text, sizeof(text)), DIRECT_WRITTEN);
     assert_int_equal(direct_file_write(rig->direct, 100, &piece, 1), DIRECT_UNSUPPORTED);
     assert_int_equal(pwrite(rig->fd, text, sizeof(text), 100), sizeof(text));

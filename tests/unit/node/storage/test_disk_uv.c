@@ -679,7 +679,9 @@ static void each_write_is_durable_with_a_call_of_its_own_or_the_rings(void **sta
     /* The thread makes the first write to a segment, and prepares the next one. */
     bool is_direct = has_ring && made < 10;
     if (!is_direct) assert_true(made >= 20);
-    if (has_ring && !is_direct) print_message("no O_DIRECT here: the thread wrote all\n");
+    if (wants_ring && !is_direct) {
+        print_message("SKIPPED: io_uring or O_DIRECT is unavailable in the temporary directory\n");
+    }
 }
 
 /* The limit is the process's, and holds for what the kernel writes for it. */

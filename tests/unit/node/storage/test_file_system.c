@@ -51,6 +51,7 @@ struct fuse {
     char told[80]; /* what it writes, one line and more for each call */
     char mount[80];
     pid_t child; /* 0: there is no FUSE here */
+    bool lacks_program;
 };
 
 static bool is_mounted(const struct fuse *fuse)
@@ -81,7 +82,9 @@ static int fuse_start(void **state)
         _exit(127);
     }
     while (!is_mounted(fuse)) {
-        if (waitpid(fuse->child, NULL, WNOHANG) != 0) {
+        int status = 0;
+        if (waitpid(fuse->child, &status, WNOHANG) != 0) {
+            fuse->lacks_program = WIFEXITED(status) && WEXITSTATUS(status) == 127;
             fuse->child = 0;
             return 0;
         }
@@ -153,7 +156,9 @@ TEST_WITH(on_fuse_each_write_to_the_log_is_synced, fuse_start, fuse_stop)
     struct writing writing = {.done = false};
     struct disk_append *append = &writing.append;
     if (fuse->child == 0) {
-        print_message("no FUSE here, or no fuse-overlayfs\n");
+        print_message("%s\n", fuse->lacks_program
+                                  ? "MISSING: the FUSE case needs fuse-overlayfs"
+                                  : "SKIPPED: this machine does not allow FUSE mounts");
         skip();
     }
     (void)snprintf(path, sizeof(path), "%s/data", fuse->mount);
