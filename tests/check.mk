@@ -168,7 +168,7 @@ $(call passed,web_apps): $(PROGRAMS)
 $(BUILD)/system-headers: $(PROGRAMS)
 	@grep -rh --include='*.[ch]' '^#include <' raft_fsm rpc node client | LC_ALL=C sort -u > $@
 $(call passed,new_machine): Makefile $(BUILD)/system-headers \
-  $(sort $(call texts,deploy tests/integration/shell tests/integration/packaging/new_machine_check.sh))
+  $(sort $(call texts,deploy tests/support/debian-mirror tests/integration/shell tests/integration/packaging/new_machine_check.sh))
 ifeq ($(shell id -u),0)
 	@$(TEST) -t 3600 $@ $(UNLESS_PASSED) tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
 else

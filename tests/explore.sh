@@ -17,10 +17,10 @@ seed=$first
 commit=$(git -C "$(dirname "$0")" describe --always --dirty --exclude '*' 2>/dev/null) || commit=unknown
 failed=0
 
-# try PROGRAM ARGUMENT...: runs a program of the build, and prints its output if it fails.
+# try PROGRAM ARGUMENT...: runs a program of the build, and prints its output if it fails, or else its skips.
 try() {
   local output
-  output=$(timeout -k 10 900 "$build/$1" "${@:2}" 2>&1 </dev/null) && return
+  output=$(timeout -k 10 900 "$build/$1" "${@:2}" 2>&1 </dev/null) && { sed -n '/^SKIPPED: /p' <<<"$output" && return; }
   printf '%s\nFAILED at commit %s: %s/%s\n' "$output" "$commit" "$build" "$*"
   failed=1
 }

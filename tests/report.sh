@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command that runs tests through make, and ends its output with a report: the costliest tests, the warnings, the skips, each
-# failure with the command that repeats it, and the totals. Exits with the command's exit code.
+# failure with the command that repeats it, and the totals. Fails if the command fails.
 #
 #   tests/report.sh [--strict] COMMAND [ARGUMENT...]     with --strict, a test that prints "MISSING: " fails the run
 #
@@ -72,7 +72,7 @@ while read -r log result; do
 done < <(final_results)
 [ "${count[reuse]}" -eq 0 ] || echo "REUSED: ${count[reuse]} of the tests did not run, because they have passed with the same inputs"
 [ "${count[unstarted]}" -eq 0 ] ||
-  echo "SKIPPED: ${count[unstarted]} of the tests did not run, because the build failed or because they have already passed"
+  echo "SKIPPED: ${count[unstarted]} of the tests were not started by make, which omits those that it cannot build or need not run"
 
 for target in "${failures[@]}"; do
   case $target in

@@ -98,7 +98,12 @@ for row in "${rows[@]}"; do
     skipped=$((skipped + 1))
     notes+=("$name is left for the next run")
   elif run_check "$name" "$command"; then
-    passed=$((passed + 1))
+    if skips=$(grep -aE '^(SKIPPED|MISSING): ' "$directory/$name.log" | sort -u); then
+      skipped=$((skipped + 1))
+      notes+=("$name has passed, except for these parts:" "$skips")
+    else
+      passed=$((passed + 1))
+    fi
   else
     failed=$((failed + 1))
     notes+=("FAILED: $name (see $directory/$name.log)" "  to repeat: make check-slow ONLY=$name")

@@ -80,8 +80,8 @@ fi
 
 awk '/^<!-- counts -->/ { inside = 1 } /^<!-- end of counts -->/ { inside = 0 } inside' "$table" >"$folder/then"
 then_compiler=$(sed -n 's/^Compiler: //p' "$folder/then")
-if [ "$compiler" != "$then_compiler" ]; then
-  printf 'SKIPPED: the counts in %s are those of "%s", but the compiler is "%s"\n' "$table" "$then_compiler" "$compiler"
+if [ "${compiler##* }" != "${then_compiler##* }" ]; then # The last word is the version, without Debian's revision.
+  printf 'MISSING: the counts in %s are those of "%s", but the compiler is "%s"\n' "$table" "$then_compiler" "$compiler"
   exit 0
 fi
 awk -v limit="$grown_percent" -v table="$table" '

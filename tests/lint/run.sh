@@ -76,18 +76,22 @@ tools() {
 unless_passed() {
   local -x checker=$1 stamps=$cache/passed setup
   setup="$2 $include_flags $(tools) $(declare -f "$1")"
-  export -f "${1?}"
+  export -f "${1?}" file_key
   mkdir -p "$stamps" && find "$stamps" -type f -mtime +90 -delete 2>/dev/null
   one_by_one unless_passed_one
 }
-unless_passed_one() {
-  local hash
+file_key() {
   # shellcheck disable=SC2086
-  hash=$({ echo "$setup" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' |
-    xargs tail -v -c +1; } | sha256sum) || return 1
-  [ ! -e "$stamps/${hash%% *}" ] || exec echo reused >>"$tally"
+  { echo "$setup" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' | xargs tail -v -c +1; } |
+    sha256sum | cut -d ' ' -f 1
+}
+unless_passed_one() {
+  local key
+  key=$(file_key "$1") || return 1
+  [ ! -e "$stamps/$key" ] || { echo reused >>"$tally" && return; }
   echo checked >>"$tally"
-  "$checker" "$1" && : >"$stamps/${hash%% *}"
+  "$checker" "$1" || return 1
+  [ "$(file_key "$1")" != "$key" ] || : >"$stamps/$key" # The file may have been edited meanwhile.
 }
 
 # Formatting and clang-tidy's checks differ between versions, and two versions can demand conflicting changes. So these checks run
@@ -471,9 +475,10 @@ asserts() {
 # in. The compilers, valgrind and the asan variant cover those bugs. The check for unused members is disabled because it is wrong
 # about headers.
 cppcheck() {
-  # cppcheck reuses the results of unchanged files. A run for a few files must not wait for another clone's lock.
+  # cppcheck reuses the results of unchanged files, even with other options. A run for a few files must not wait for another clone's lock.
   local results=$cache/cppcheck
   [ -z "$only" ] || results=$build/lint/cppcheck
+  results+=/$({ tools && echo "$include_flags" && declare -f cppcheck; } | sha256sum | cut -c 1-16)
   mkdir -p "$results"
   # shellcheck disable=SC2086
   product c | each flock "$results" cppcheck --quiet --std=c11 -j "$cores" --enable=warning,style,performance,portability \

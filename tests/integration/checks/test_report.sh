@@ -81,7 +81,7 @@ write skip.c '#include "tests/support/test.h"' 'TEST(skips) { skip(); }'
 succeeds gcc -I"$root" skip.c "$root/tests/support/test_main.c" -lcmocka -o skip
 write test_skip.py 'import unittest' 'class Test(unittest.TestCase):' '  def test(self): self.skipTest("no")'
 write skip.rb 'require "minitest/autorun"' 'describe("a") { it("skips") { skip } }'
-write skip.js 'require("node:test").skip("skips");'
+write skip.js 'require("node:test").describe.skip("skips");'
 write skip.exs 'ExUnit.start()' 'defmodule A do' 'use ExUnit.Case' '@tag :skip' 'test "skips", do: :ok' end
 write skip_test.go 'package skip' 'import "testing"' 'func TestSkip(t *testing.T) { t.Skip() }'
 for command in ./skip '/usr/bin/python3 -m '{unittest,pytest}' test_skip.py' 'ruby skip.rb' 'node skip.js' 'elixir skip.exs' \

@@ -47,7 +47,9 @@ passed "a changed command runs again, and a git hook's variables reach neither a
 
 echo more >>code
 for _ in {1..75}; do commit; done
+echo 'echo "SKIPPED: a part"' >"$HOME/first"
 succeeds tests/slow.sh build/slow first
+expect_text "$out" '0 passed, 0 failed, 1 skipped'
 expect_ran first
 succeeds tests/slow.sh --stale
 expect_text "$out" 'run make check-slow: recent second'

@@ -107,6 +107,7 @@ check_package() {
     "run_$1" && { [ "$2" = today ] || survives_collision "$1"; }
   ) >"$here.log" 2>&1 </dev/null ||
     fail "$1: the checks of $version fail with the package of $2:"$'\n'"$(tail -n 60 "$here.log" | cut -c 1-300)"
+  "$root/tests/support/skips" "$here.log"
   [ -z "$runs" ] || passed "$1: the programs of $version pass with the package of $2"
 }
 

@@ -72,5 +72,6 @@ if [ "$code" -ne 0 ]; then
   fail "$*, by $user, ended with $code after $took s: $(tail -n 40 "$scratch/out")"
 fi
 if [ "$1 ${2:-}" = 'make run' ]; then expect_text "$scratch/out" 'nothing lost'; fi
+grep -aE '^(SKIPPED|MISSING): ' "$scratch/out"
 packages_keep new "$suite"
 passed "$suite: $*, by $user, as the first command ($took s)"

@@ -1,7 +1,7 @@
 # Creates fresh Debian systems for tests. Source this file before common.sh. Each system is an in-memory overlay on a
 # debootstrap base, and disappears when the test's last process exits. Downloads are cached in $kept. Requires root and a Debian
 # mirror.
-# shellcheck shell=bash disable=SC2154,SC2016 # common.sh sets $root and $scratch; the words in $() are apt's
+# shellcheck shell=bash disable=SC2154,SC2016 # common.sh sets $root and $scratch; inner shells expand the quoted variables
 kept=${KTH_SYSTEMS:-/var/cache/kathikon}
 
 # own_namespaces ARGUMENT...: continues the test in private namespaces, which clean up its mounts and processes on exit. The
@@ -29,7 +29,7 @@ system_base() {
   exec {lock}<"$kept/$1"
   flock "$lock" # another test may be making it
   if [ ! -d "$base" ]; then
-    mirror=$(apt-get indextargets --format '$(LABEL) $(REPO_URI)' | awk '$1 == "Debian" && $2 ~ /^https?:/ { print $2; exit }')
+    mirror=$("$root/tests/support/debian-mirror")
     debootstrap --variant=minbase ${2:+"--include=$2"} "$1" "$scratch/$1.new" ${mirror:+"$mirror"} >"$scratch/log" 2>&1 ||
       fail "debootstrap $1: $(tail -n 3 "$scratch/log")"
     # No service is started in it, and its apt reaches the mirror as this one does.

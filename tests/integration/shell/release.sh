@@ -4,9 +4,11 @@
 # release_choose [VERSION [OLDEST]]: sets $version, and $release to the directory where that release is installed. Without a version,
 # runs the calling test once for each release from OLDEST on, and exits.
 release_choose() {
+  local versions
   version=${1:-}
   if [ -z "$version" ]; then
-    for version in $("$root/tests/releases/build" --since "${2:-}"); do
+    versions=$("$root/tests/releases/build" --since "${2:-}") || fail 'cannot list the releases'
+    for version in $versions; do
       "$0" "$version" || fail "with release $version"
     done
     exit
