@@ -12,7 +12,7 @@ SIDE_BY_SIDE = $(MAKE) $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell expr $(JOBS
 # Make would postpone a test whose program is still building until everything else has started, so `ready-GOAL` builds the programs
 # of the long tests first. `run-GOAL` follows even if that build fails.
 $(GOALS):
-	+@tests/report.sh sh -c '"$$@" ready-$@; ready=$$?; "$$@" run-$@ && exit $$ready' sh $(SIDE_BY_SIDE)
+	+@$(if $(strip $(ONLY_LOOKS)),,tests/report.sh) sh -c '"$$@" ready-$@; ready=$$?; "$$@" run-$@ && exit $$ready' sh $(SIDE_BY_SIDE)
 $(GOALS:%=ready-%) $(patsubst %,run-%,$(filter-out asan tsan valgrind,$(GOALS))):
 	@:
 
@@ -50,7 +50,8 @@ $(B)/logs/tests/%.log: $(B)/tests/%
 # ---- Unit tests, scenarios, model ----
 
 FAST := $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY)
-$(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt node/man client/man deploy/monitoring docs/reference)
+$(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt node/man client/man deploy/monitoring deploy/tls \
+  docs/reference) $(wildcard $(addsuffix /README.md,node rpc raft_fsm raft_fsm/command))
 
 # These tests are costly, and run in one thread on a virtual disk and clock. A wrapper such as valgrind must start the test itself.
 DETERMINISTIC := $(MODEL) $(filter $(addprefix $(B)/tests/unit/,node/replica/% node/storage/test_wal_c% \
@@ -179,7 +180,7 @@ $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 
 # Tests that install the whole build must find it complete, or they would build the same files at once.
 INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
-$(call passed,$(INTEGRATION)): $(PROGRAMS)
+$(call passed,$(INTEGRATION)): $(PROGRAMS) $(call texts,deploy/tls)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
 $(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(ROW_TESTS) web_apps deb): $(INSTALLED) \
   $(call texts,README.md client deploy docs node tests/integration)

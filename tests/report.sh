@@ -22,12 +22,13 @@ code=$?
 
 # Prints the files that make failed to create. Those are the logs of failed tests, and the outputs of failed build steps.
 failed_targets() {
-  sed -nE 's|.*\*\*\* \[[^]]*: ([^] ]*/[^] ]*)\].*|\1|p' "$work/errors" | sort -u
+  sed -nE 's/：/: /g; s|.*\*\*\* \[[^]]*: ([^] ]*/[^] ]*)\].*|\1|p' "$work/errors" | sort -u # Chinese messages have a wide colon.
 }
 
 # rerun_command TARGET: prints the command that makes this file again.
 rerun_command() {
-  local words=(make DEVELOPER=1) path=${1%%/tests/*}/
+  local words=(make) path=${1%%/tests/*}/
+  [ "${DEVELOPER:-}" != 1 ] || words+=(DEVELOPER=1)
   if [[ $path =~ ^(.*)/(release|debug|valgrind|asan|tsan|fuzz|coverage)/ ]]; then
     [ "${BASH_REMATCH[1]}" = build ] || words+=("BUILD=${BASH_REMATCH[1]}")
     [ "${BASH_REMATCH[2]}" = release ] || words+=("VARIANT=${BASH_REMATCH[2]}")

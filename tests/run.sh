@@ -44,6 +44,10 @@ read -ra stat </proc/$$/stat
 wall_ms=$((($(date +%s%N) - start) / 1000000)) cpu_ms=$(((stat[15] + stat[16]) * 10))
 took="$wall_ms ms, $cpu_ms ms of CPU"
 if cat "$races".* >>"$out" 2>/dev/null; then code=66; fi
+if [ "$code" -eq 0 ] && awk '/^\[=+\] .*Running / { open++ } /test\(s\) run\.$/ { open-- } END { exit open <= 0 }' "$out"; then
+  echo 'the program exited before cmocka had run all of its tests' >>"$out"
+  code=1
+fi
 
 # Each report is a single write, because other tests print concurrently.
 if [ "$code" -ne 0 ]; then

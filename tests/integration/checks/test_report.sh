@@ -92,6 +92,12 @@ done
 succeeds tests/report.sh --strict tests/run.sh skip.log sh -c 'echo "SKIPPED: a reason" && ./skip'
 passed 'a case that any test framework skips without a reason fails CI'
 
+write exits.c '#include <stdlib.h>' '#include "tests/support/test.h"' 'TEST(exits) { exit(0); }'
+succeeds gcc -I"$root" exits.c "$root/tests/support/test_main.c" -lcmocka -o exits
+fails tests/run.sh exits.log ./exits
+expect_text "$out" 'exited before cmocka'
+passed 'a test program that exits halfway fails'
+
 fails tests/report.sh false
 expect_text "$out" '0 passed, 1 failed'
 fails tests/run.sh -t 1 hang.log sleep 1000

@@ -12,7 +12,7 @@
 #define NAME       "log"
 
 struct rig {
-    char folder[64];
+    char folder[256];
     int dir_fd;
     int fd; /* of usual reads and writes */
     struct direct_file *direct;

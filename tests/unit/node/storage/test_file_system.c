@@ -158,7 +158,7 @@ TEST_WITH(on_fuse_each_write_to_the_log_is_synced, fuse_start, fuse_stop)
     if (fuse->child == 0) {
         print_message("%s\n", fuse->lacks_program
                                   ? "MISSING: the FUSE case needs fuse-overlayfs"
-                                  : "SKIPPED: this machine does not allow FUSE mounts");
+                                  : "SKIPPED: this user cannot create FUSE mounts here");
         skip();
     }
     (void)snprintf(path, sizeof(path), "%s/data", fuse->mount);
