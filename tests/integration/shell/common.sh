@@ -20,7 +20,9 @@ fi
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/kathikon-shell-XXXXXX") || exit 1
 # Hide the caller's own settings from the programs under test.
 while IFS= read -r name; do unset "$name"; done < <(compgen -e KATHIKON_)
-export no_proxy=localhost,127.0.0.1,${no_proxy:-${NO_PROXY:-::1}} # curl would send the tests' requests to the caller's proxy.
+# curl would otherwise send the tests' requests to the caller's proxy.
+export no_proxy=${no_proxy:-${NO_PROXY:-}}
+[ "$no_proxy" = '*' ] || no_proxy=localhost,127.0.0.1,::1${no_proxy:+,$no_proxy}
 # In a git hook, these variables would direct the commands for a test's own repository to the contributor's repository.
 # shellcheck disable=SC2046 # The output is a list of names.
 unset $(git rev-parse --local-env-vars 2>/dev/null)
