@@ -73,6 +73,20 @@ class TransactionTest(unittest.TestCase):
         self.assertIn('the step "row" will run again', logged.output[0])
         self.assertRaisesRegex(ValueError, "used twice", self.job.step, "charge", int, external=True)
 
+    def test_a_rollback_after_unmarked_saves_is_logged_even_if_a_later_transaction_commits(self):
+        self.job.open_store = lambda attempt: mock.Mock(wraps=self.store)
+        with self.assertLogs("kathikon", "ERROR") as logged:
+            for fails in False, True, False:
+                with suppress(OSError), self.hook(atomic()):
+                    for page in range(3):
+                        with atomic():
+                            self.job.save_checkpoint(page)
+                    self.assertEqual(len(connection.run_on_commit), 1)
+                    if fails:
+                        self.assertEqual(logged.output, [])
+                        raise OSError
+        self.assertIn("the checkpoint was kept", logged.output[0])
+
     def test_a_step_waits_for_every_open_transaction(self):
         for outer in atomic("other"), self.hook(nullcontext()):
             with suppress(OSError), outer:
