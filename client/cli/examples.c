@@ -38,6 +38,7 @@ static const char *const examples[] = {
     "cancel 7f2c4acf5e77819aa5e025f250779b6a --request",
     "retry 7f2c4acf5e77819aa5e025f250779b6a",
     "rerun 7f2c4acf5e77819aa5e025f250779b6a",
+    "rerun 7f2c4acf5e77819aa5e025f250779b6a --queue refunds",
     "rerun 7f2c4acf5e77819aa5e025f250779b6a --args '{\"order\":7}'",
     "delete 7f2c4acf5e77819aa5e025f250779b6a --yes",
     "change 7f2c4acf5e77819aa5e025f250779b6a --in 10m",

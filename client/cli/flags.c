@@ -213,6 +213,9 @@ bool cli_flags(struct cli *cli)
         int key = getopt_long(cli->argc + 1, parser->argv, letters, parser->options, NULL);
         if (key == -1) break;
         if (key == '?' && optopt == 0) print_suggestion(cli, parser->argv[optind - 1]);
+        if (key == '?' && optopt < OWN && cli->command == &command_sandbox) {
+            cli_message("put -- in front of a command, as in kathikon sandbox -- pytest -q");
+        }
         if (key == 'h') key = GLOBAL + CLI_GLOBAL_HELP;
         good = key != '?' && flag_apply(cli, key, optarg);
     }

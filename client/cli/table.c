@@ -97,6 +97,14 @@ void table_args(struct table *table, const struct kth_job *job)
     envelope_release(&envelope);
 }
 
+void table_replace_args(struct table *table, size_t row, size_t column, const struct kth_job *job)
+{
+    size_t index = (row + 1) * table->columns + column;
+    table_args(table, job);
+    free(table->cells[index]);
+    table->cells[index] = table->cells[--table->count];
+}
+
 void table_size(struct table *table, uint64_t bytes)
 {
     char text[SIZE_TEXT_SIZE];

@@ -48,6 +48,9 @@ void table_task(struct table *table, const struct kth_job *job, size_t width);
  * envelope. */
 void table_args(struct table *table, const struct kth_job *job);
 
+/* Replaces the cell in @row and @column with that of table_args(). Row 0 follows the headings. */
+void table_replace_args(struct table *table, size_t row, size_t column, const struct kth_job *job);
+
 /* Appends a cell with size_text(). */
 void table_size(struct table *table, uint64_t bytes);
 

@@ -256,6 +256,8 @@ static bool failures_report(const struct cli *cli, struct slice body)
 {
     struct reader reader;
     struct tasks_head head;
+    char since[TIME_TEXT_SIZE];
+    char hint[160];
     size_t count = 0;
     reader_init(&reader, body);
     if (!tasks_head_next(&reader, &head)) return false;
@@ -269,9 +271,11 @@ static bool failures_report(const struct cli *cli, struct slice body)
     for (size_t i = 0; i < count && (cli->json || i < SHOWN_MAX); i++) {
         task_report(&rows[i]);
     }
-    section_end("none", count > SHOWN_MAX
-                            ? "More tasks have failed. See kathikon tasks and kathikon errors."
-                            : "See kathikon errors.");
+    /* After a failed attempt, a job can be in any state. */
+    (void)snprintf(hint, sizeof hint, "See kathikon errors --state all --since %s for details.%s",
+                   time_text(head.from_ms, since),
+                   count > SHOWN_MAX ? " More tasks have failed. See kathikon tasks." : "");
+    section_end("none", hint);
     free(rows);
     return left == 0;
 }

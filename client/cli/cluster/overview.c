@@ -67,8 +67,8 @@ void member_problem(const struct overview *overview, const struct kth_member *me
         (void)snprintf(
             problem_out, PROBLEM_SIZE,
             "%s is down or unreachable (%s). Read its log and start it, or remove it with "
-            "kathikon cluster remove",
-            name, error);
+            "kathikon cluster remove %" PRIu64,
+            name, error, member->id);
     } else if (has_leader && strcmp(member->state, "emptied") == 0) {
         (void)snprintf(problem_out, PROBLEM_SIZE,
                        "%s has lost its data: rebuild it with kathikon cluster replace %" PRIu64,

@@ -4,11 +4,21 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
+#include "client/cli/users/permissions.h"
 
 static const char *target; /* The value of --to, or NULL. */
 
 static const struct cli_flag flags[] = {
     {"to", "QUEUE", "move all jobs to this queue instead", .text = &target}, CLI_FLAGS_END};
+
+/* Prints an error and returns true if the user may not manage @queue. The cluster would name the
+ * permission for listing the jobs, or would not find them. */
+static bool is_forbidden(const struct cli *cli, const char *queue)
+{
+    if (!permission_is_missing(cli->client, PERMISSION_MANAGE, slice_text(queue))) return false;
+    permission_report("a redrive", PERMISSION_MANAGE, slice_text(queue));
+    return true;
+}
 
 static int report(const struct cli *cli, const char *queue, uint64_t moved)
 {
@@ -20,7 +30,8 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
         left += info->queue.counts[state];
     }
     kth_queue_info_free(info);
-    if (left > 0) {
+    int code = left > 0 && is_forbidden(cli, queue) ? CLI_REFUSED : CLI_OK;
+    if (left > 0 && code == CLI_OK) {
         cli_message("jobs that are executing or arrived during the redrive were not moved, nor "
                     "were the later jobs of their ordered groups%s",
                     target == NULL ? "; to move jobs that have no source queue, use --to" : "");
@@ -30,10 +41,10 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
         output_text("queue", queue);
         output_number("moved", moved);
         output_number("left", left);
-        return output_close() ? CLI_OK : CLI_REFUSED;
+        return output_close() ? code : CLI_REFUSED;
     }
     (void)printf("%s: %" PRIu64 " moved, %" PRIu64 " left\n", queue, moved, left);
-    return CLI_OK;
+    return code;
 }
 
 static int redrive_run(struct cli *cli)
@@ -48,6 +59,7 @@ static int redrive_run(struct cli *cli)
                     " jobs were moved before the following error; repeat the command to continue",
                     moved);
     }
+    if (status == KTH_ERR_REFUSED && is_forbidden(cli, queue)) return CLI_REFUSED;
     return cli_failed(cli, queue, status);
 }
 

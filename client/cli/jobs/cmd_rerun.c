@@ -1,18 +1,21 @@
 /* cmd_rerun.c - `kathikon rerun`: enqueues a copy of a finished job.
  *
- * The cluster creates an exact copy itself. A copy with corrected arguments is an ordinary enqueue. */
+ * The cluster creates an exact copy itself. Any other copy is an ordinary enqueue. */
 #include <kathikon/checkpoint.h>
 #include <kathikon/groups.h>
 #include <stdio.h>
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/args_file.h"
+#include "client/cli/jobs/cmd_job.h"
 #include "client/cli/output.h"
+#include "client/lib/core/client.h"
 #include "raft_fsm/base/limits.h"
 
 static struct {
     const char *args;
     const char *args_file;
+    const char *queue;
     struct kth_id id;
 } given;
 
@@ -21,6 +24,8 @@ static const struct cli_flag flags[] = {
      .text = &given.args, .is_exact = true},
     {"args-file", "FILE", "read the corrected arguments from a file (- for stdin)",
      .text = &given.args_file, .is_exact = true},
+    {"queue", "NAME", "queue of the copy (default: the job's current queue)", .text = &given.queue,
+     .is_exact = true},
     {"id", "ID", "id of the copy, used as an idempotency key", .id = &given.id, .is_exact = true},
     CLI_FLAGS_END};
 
@@ -50,6 +55,7 @@ static void copy_init(struct job_copy *copy, const struct kth_job *original, str
     kth_new_job_init(job);
     job->id = given.id;
     job->queue = string_of(original->queue, copy->queue, sizeof(copy->queue));
+    if (given.queue != NULL) job->queue = given.queue;
     job->worker = string_of(original->worker, copy->task, sizeof(copy->task));
     job->args = args.data;
     job->args_size = args.size;
@@ -90,6 +96,65 @@ static void report_omissions(struct kth_client *client, const struct kth_job *or
     kth_checkpoint_free(checkpoint);
 }
 
+/* Returns true if the dead-letter rule of a visible queue names @queue. */
+static bool is_dead_letter_queue(struct kth_client *client, struct slice queue)
+{
+    struct query_queue_facts query = {.limit = KTH_PAGE_MAX};
+    struct reader page;
+    struct queue_rules_row row;
+    struct call call;
+    bool is_named = false;
+    client_query(client, &call);
+    do {
+        buffer_clear(&call.command);
+        command_encode_query_queue_facts(&call.command, &query);
+        call_reset(&call); /* Frees the previous page, which held the cursor. */
+        if (client_request(client, &call) != KTH_OK) break;
+        reader_init(&page, call.body);
+        for (uint16_t left = read_u16(&page); left > 0 && queue_rules_row_next(&page, &row);
+             left--) {
+            is_named |= slice_equal(row.attributes.dead_letter_queue, queue);
+        }
+        query.cursor = read_slice16(&page);
+    } while (!is_named && reader_done(&page) && query.cursor.size > 0);
+    call_release(&call);
+    return is_named;
+}
+
+/* Prints a notice if the copy of @original is in a dead-letter queue, unless the previous copy went
+ * to the same queue. */
+static void report_dead_letter_queue(struct kth_client *client, const struct kth_job *original)
+{
+    static char name[KTH_QUEUE_NAME_MAX + 1];
+    const struct slice own = slice_of(original->queue.data, original->queue.size);
+    const struct slice queue = given.queue == NULL ? own : slice_text(given.queue);
+    struct kth_bytes source = job_moved_from(original);
+    if (slice_equal(queue, slice_text(name))) return;
+    (void)string_of((struct kth_bytes){queue.data, queue.size}, name, sizeof name);
+    if (source.size == 0 || !slice_equal(queue, own)) {
+        if (!is_dead_letter_queue(client, queue)) return;
+        source = (struct kth_bytes){"QUEUE", sizeof "QUEUE" - 1};
+    }
+    cli_message("the copy is in the dead-letter queue '%s', and a redrive will skip it; run "
+                "kathikon move ID --to %.*s, or pass --queue next time",
+                name, (int)source.size, (const char *)source.data);
+}
+
+/* Calls report_dead_letter_queue() for the job @of, unless that job cannot be read. */
+static void report_exact_copy(struct kth_client *client, const struct kth_id *of)
+{
+    struct call call;
+    struct kth_job original;
+    client_query(client, &call);
+    call.accepts_hidden = true;
+    command_encode_query_job_row(&call.command, &(struct query_job_row){.id = *of});
+    if (client_request(client, &call) == KTH_OK &&
+        kth_job_decode(call.body.data, call.body.size, &original) == KTH_OK) {
+        report_dead_letter_queue(client, &original);
+    }
+    call_release(&call);
+}
+
 /* Prints the id of the copy and returns the exit code. */
 static int copy_print(const struct cli *cli, const struct kth_id *id, const struct kth_id *of)
 {
@@ -120,6 +185,7 @@ static int copy_enqueue(const struct cli *cli, const struct kth_job *original, s
     if (status != KTH_OK) return enqueue_failed(cli, &copy.job, status);
     int code = copy_print(cli, &copy.job.id, &original->id);
     report_omissions(cli->client, original);
+    report_dead_letter_queue(cli->client, original);
     if (state == KTH_JOB_DISCARDED) {
         cli_message("a bulk retry would still run the original job; to prevent that, run "
                     "kathikon delete %s",
@@ -128,16 +194,28 @@ static int copy_enqueue(const struct cli *cli, const struct kth_job *original, s
     return code;
 }
 
+/* Enqueues a copy of the job @of with @args, or with the job's own arguments if @args is NULL. */
+static int rerun_changed(const struct cli *cli, const struct kth_id *of, const struct slice *args)
+{
+    struct kth_job *original = NULL;
+    enum kth_status status = kth_get(cli->client, of, &original);
+    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    int code = copy_enqueue(
+        cli, original, args != NULL ? *args : slice_of(original->args.data, original->args.size));
+    kth_job_free(original);
+    return code;
+}
+
 static int rerun_corrected(struct cli *cli, struct slice args)
 {
     struct kth_id of;
-    struct kth_job *original = NULL;
     if (!value_id("ID", cli->argv[0], &of) || !cli_connect(cli)) return CLI_USAGE;
-    enum kth_status status = kth_get(cli->client, &of, &original);
-    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
-    int code = copy_enqueue(cli, original, args);
-    kth_job_free(original);
-    return code;
+    return rerun_changed(cli, &of, &args);
+}
+
+static int rerun_in_queue(struct cli *cli, const struct kth_id *of)
+{
+    return rerun_changed(cli, of, NULL);
 }
 
 static int rerun_unchanged(struct cli *cli)
@@ -149,6 +227,7 @@ static int rerun_unchanged(struct cli *cli)
         if (!value_id("ID", cli->argv[i], &of)) return CLI_USAGE;
         enum kth_status status = kth_rerun(cli->client, &of, &id, NULL);
         code = status == KTH_OK ? copy_print(cli, &id, &of) : cli_failed(cli, cli->argv[i], status);
+        if (status == KTH_OK) report_exact_copy(cli->client, &of);
     }
     return code;
 }
@@ -157,7 +236,7 @@ static int rerun_run(struct cli *cli)
 {
     struct buffer args;
     if (!cli_read(cli) || !cli_excludes(cli, "args", "args-file")) return CLI_USAGE;
-    if (cli->given != 0 && cli->argc > 1) {
+    if ((given.args != NULL || given.args_file != NULL || cli_given(cli, "id")) && cli->argc > 1) {
         return cli_usage(cli, "--args, --args-file and --id apply to one job, but %d were given",
                          cli->argc);
     }
@@ -169,7 +248,9 @@ static int rerun_run(struct cli *cli)
         args_warn_if_mistyped("--args", slice_text(given.args));
         return rerun_corrected(cli, slice_text(given.args));
     }
-    if (given.args_file == NULL) return rerun_unchanged(cli);
+    if (given.args_file == NULL) {
+        return given.queue == NULL ? rerun_unchanged(cli) : cli_change_each_id(cli, rerun_in_queue);
+    }
     if (!args_file_read(given.args_file, &args)) return CLI_USAGE;
     int code = rerun_corrected(cli, buffer_slice(&args));
     buffer_release(&args);
@@ -180,6 +261,6 @@ const struct cli_command command_rerun = {
     "rerun", "ID...",
     "run a finished job again; --args corrects its arguments\n"
     "The command enqueues a copy of each job and prints its id. The original is not changed.\n\n"
-    "A copy with corrected arguments keeps the task, queue, group, priority, tags, metadata,\n"
+    "A copy with other arguments or --queue keeps the task, group, priority, tags, metadata,\n"
     "attempt limit and lease. It has no unique key, batch, dependencies, expiry or checkpoint.\n",
     flags, rerun_run};

@@ -72,50 +72,52 @@ void job_pages_free(struct job_pages *found)
     free(found->jobs);
 }
 
-struct job_rows {
-    struct table table;
-    const struct job_pages *found;
-    job_cells_fn *add_cells;
-    size_t count;
-};
-
-/* Appends the rows up to that of @full, or all remaining rows if @full is NULL. The arguments of
- * the other jobs are hidden or could not be fetched. */
-static void rows_add(struct job_rows *rows, const struct kth_job *full)
+void missing_args_add(struct missing_args *missing, size_t row, const struct kth_job *job)
 {
-    while (rows->count < rows->found->count) {
-        const struct kth_job *job = rows->found->jobs[rows->count++];
-        rows->add_cells(&rows->table, job);
-        if (full != NULL && kth_id_equal(&job->id, &full->id)) {
-            table_args(&rows->table, full);
-            return;
-        }
-        table_cell(&rows->table, "%s", job_is_hidden(job) ? "Hidden" : "?");
-    }
+    if (output_columns() == 0 || job_is_hidden(job) || missing->count == KTH_PAGE_MAX) return;
+    missing->rows[missing->count] = row;
+    missing->ids[missing->count++] = job->id;
 }
 
-static enum kth_status on_details(void *rows, const struct job_export *export)
+struct args_fetch {
+    const struct missing_args *missing;
+    struct table *table;
+    size_t column;
+    size_t next;
+};
+
+static enum kth_status on_details(void *context, const struct job_export *export)
 {
-    rows_add(rows, &export->job);
+    struct args_fetch *fetch = context;
+    while (fetch->next < fetch->missing->count) {
+        size_t at = fetch->next++;
+        if (!kth_id_equal(&fetch->missing->ids[at], &export->job.id)) continue; /* Deleted. */
+        table_replace_args(fetch->table, fetch->missing->rows[at], fetch->column, &export->job);
+        break;
+    }
     return KTH_OK;
+}
+
+void missing_args_fetch(const struct missing_args *missing, struct kth_client *client,
+                        struct table *table, size_t column)
+{
+    struct args_fetch fetch = {.missing = missing, .table = table, .column = column};
+    if (job_details_get(client, missing->ids, missing->count, on_details, &fetch) != KTH_OK) {
+        cli_message("warning: cannot show all arguments: %s", kth_client_error(client));
+    }
 }
 
 void job_pages_print(const struct cli *cli, const struct job_pages *found, const char *headings,
                      job_cells_fn *add_cells)
 {
-    struct job_rows rows = {.found = found, .add_cells = add_cells};
-    table_init(&rows.table, headings);
-    if (output_columns() != 0 && found->count > 0) {
-        struct kth_id *ids = output_check_alloc(calloc(found->count, sizeof(*ids)));
-        size_t count = 0;
-        for (size_t i = 0; i < found->count; i++) {
-            if (!job_is_hidden(found->jobs[i])) ids[count++] = found->jobs[i]->id;
-        }
-        if (job_details_get(cli->client, ids, count, on_details, &rows) != KTH_OK) {
-            cli_message("warning: cannot show all arguments: %s", kth_client_error(cli->client));
-        }
-        free(ids);
+    struct table table;
+    static struct missing_args missing; /* Too large for the stack. */
+    table_init(&table, headings);
+    for (size_t i = 0; i < found->count; i++) {
+        add_cells(&table, found->jobs[i]);
+        table_cell(&table, "%s", job_is_hidden(found->jobs[i]) ? "Hidden" : "?");
+        missing_args_add(&missing, i, found->jobs[i]);
     }
-    rows_add(&rows, NULL);
-    table_print(&rows.table);
+    missing_args_fetch(&missing, cli->client, &table, table.columns - 1);
+    table_print(&table);
 }

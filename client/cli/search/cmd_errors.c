@@ -4,15 +4,13 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/search/scan.h"
-#include "raft_fsm/base/text.h"
+#include "client/cli/users/permissions.h"
 #include "raft_fsm/command/job_label.h"
-#include "raft_fsm/view/error_kind.h"
 #include "rpc/client/bulk/error_ranking.h"
 #include "rpc/client/values/job_match.h"
 #include "rpc/json/reports/error_json.h"
 
-#define LIMIT_MAX    (ERROR_RANKING_MAX / 2)
-#define PREFIX_BYTES 2u /* The "2:" of an error_pattern(). */
+#define LIMIT_MAX (ERROR_RANKING_MAX / 2)
 
 struct errors {
     struct error_ranking ranking;
@@ -29,17 +27,16 @@ static void take(void *context, const struct kth_job *job, struct slice record)
     (void)record;
     if (job->error_count == 0) return;
     const struct slice reason = job_last_error(job);
-    const struct slice line = error_line(reason);
     const uint64_t at_ms = job->errors[job->error_count - 1].at_ms;
     const struct error_row row = {
         .worker = job_label(slice_of(job->options.data, job->options.size),
                             slice_of(job->worker.data, job->worker.size), label),
-        .error = slice_of(pattern + PREFIX_BYTES, error_pattern(reason, pattern) - PREFIX_BYTES),
+        .error = error_row_pattern(reason, pattern),
         .count = 1,
         .first_ms = at_ms,
         .last_ms = at_ms,
         .job = job->id,
-        .text = slice_of(line.data, text_cut(line, KTH_SEARCH_TEXT_MAX)),
+        .text = error_row_line(reason),
     };
     if (error_ranking_add(&errors->ranking, &row)) return;
     /* Drop the rarest errors, so that they cannot hide a frequent error that the scan reaches later. */
@@ -51,10 +48,12 @@ static void take(void *context, const struct kth_job *job, struct slice record)
 static void errors_print(const struct error_ranking *ranking)
 {
     struct table table;
-    table_init(&table, ">JOBS,TASK,!LATEST,ERROR");
+    /* The task and the error are never truncated, because users copy them into filters. */
+    table_init(&table, ">JOBS,!TASK,!LATEST,!ERROR");
     for (size_t i = 0; i < ranking->count; i++) {
         const struct error_row *row = &ranking->top[i]->row;
-        const struct slice error = row->count == 1 ? row->text : row->error;
+        struct slice error = row->count == 1 ? row->text : row->error;
+        if (error.size == 0 && output_columns() != 0) error = slice_text(ERROR_BLANK);
         table_cell(&table, "%" PRIu32, row->count);
         table_bytes(&table, &(struct kth_bytes){row->worker.data, row->worker.size},
                     KTH_WORKER_NAME_MAX);
@@ -88,23 +87,28 @@ static int errors_run(struct cli *cli)
 {
     static struct errors errors; /* Too large for the stack. */
     struct scan scan = {.page_size = KTH_PAGE_MAX, .context = &errors, .take = take};
-    if (!cli_read(cli) ||
-        !filter_read(cli, STATE(RETRYABLE) | STATE(DISCARDED), STATES_ALL, &scan.filter) ||
+    if (!cli_read(cli) || !filter_read(cli, STATES_FAILED, STATES_ALL, &scan.filter) ||
         !cli_connect(cli)) {
         return CLI_USAGE;
     }
     scan.client = cli->client;
     enum kth_status status = scan_all(&scan);
-    if (status != KTH_OK) return cli_failed(cli, "errors", status);
+    int code = status == KTH_OK ? CLI_OK : cli_failed(cli, "errors", status);
+    if (code != CLI_UNREACHABLE) permission_report_monitored(cli->client, scan.filter.by.queue);
+    if (code != CLI_OK) return code;
     size_t count = errors.ranking.count;
     error_ranking_sort(&errors.ranking, limit);
     if (cli->json) {
         if (!errors_put(&errors.ranking, count > limit)) return CLI_REFUSED;
     } else if (count > 0) {
         errors_print(&errors.ranking);
+    } else if (scan.filter.states == STATES_ALL) {
+        cli_message("found no jobs with an error; the errors of removed jobs are not kept");
     } else {
         char text[STATES_TEXT_SIZE];
-        cli_message("found no %s jobs with an error", states_text(scan.filter.states, text));
+        cli_message("found no %s jobs with an error; --state all includes the jobs that were "
+                    "retried or moved",
+                    states_text(scan.filter.states, text));
     }
     if (errors.has_dropped) {
         cli_message("the counts can be too low, because there are more than %u different errors; "
@@ -121,5 +125,6 @@ const struct cli_command command_errors = {
     "show which tasks fail most, and with which errors\n"
     "Each job counts once, with its last error. * replaces numbers, ids, addresses\n"
     "and paths. To list or retry the jobs of a row, pass its message to\n"
-    "kathikon search --error or kathikon retry --error.\n",
+    "--same-error, and its task to --task, of kathikon search or kathikon retry.\n"
+    "--state all includes the jobs that were retried or moved to a dead-letter queue.\n",
     flags, errors_run};

@@ -5,6 +5,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/cmd_job.h"
+#include "client/cli/jobs/job_pages.h"
 #include "client/cli/output.h"
 #include "client/cli/search/scan.h"
 #include "raft_fsm/base/limits.h"
@@ -12,6 +13,9 @@
 #include "raft_fsm/view/error_kind.h"
 #include "rpc/client/bulk/job_ranking.h"
 #include "rpc/client/values/job_match.h"
+
+#define ARGS_COLUMN   5u /* In both tables. */
+#define UTF8_CHAR_MAX 4u
 
 static uint32_t limit = 50;
 
@@ -71,6 +75,19 @@ static void job_open(const struct kth_job *job)
     if (job->error_count > 0) output_bytes("error", &job->errors[job->error_count - 1].reason);
 }
 
+/* Prints the filled @table. A search truncates the arguments between two characters, but only a
+ * complete envelope can be decoded. */
+static void rows_print(const struct search *search, struct table *table)
+{
+    static struct missing_args missing; /* Too large for the stack. */
+    for (uint32_t i = 0; i < search->count; i++) {
+        const struct kth_job job = job_at(search, i);
+        if (job.args.size + UTF8_CHAR_MAX > KTH_FIND_ARGS_MAX) missing_args_add(&missing, i, &job);
+    }
+    missing_args_fetch(&missing, search->scan.client, table, ARGS_COLUMN);
+    table_print(table);
+}
+
 static int search_end(const struct cli *cli, struct search *search)
 {
     bool has_more = search->ranking.count > search->count;
@@ -121,7 +138,7 @@ static void search_print(const struct search *search)
         table_args(&table, &job);
         table_bytes(&table, &(struct kth_bytes){error.data, error.size}, 80);
     }
-    table_print(&table);
+    rows_print(search, &table);
 }
 
 static int search_run(struct cli *cli)
@@ -239,7 +256,7 @@ static void running_print(const struct search *search, const struct runner *runn
         table_bytes(&table, &note, 80);
         table_bytes(&table, &job.queue, KTH_QUEUE_NAME_MAX);
     }
-    table_print(&table);
+    rows_print(search, &table);
 }
 
 static int running_run(struct cli *cli)

@@ -3,11 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/terminal.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_rules.h"
+#include "raft_fsm/view/error_kind.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/job_match.h"
 #include "rpc/json/user_input.h"
+
+#define PREFIX_BYTES 2u /* The "2:" of an error_pattern(). */
 
 struct filter_flags filter_flags;
 
@@ -41,6 +45,10 @@ static bool read_states(const struct cli *cli, unsigned allowed, unsigned *state
     const char *at = filter_flags.state;
     unsigned states = 0;
     if (at == NULL) return true;
+    if (allowed == STATES_ALL && strcmp(at, "all") == 0) {
+        *states_out = allowed;
+        return true;
+    }
     do {
         char name[32];
         int size = (int)strcspn(at, ",");
@@ -75,6 +83,18 @@ static bool read_text(const struct cli *cli, const char *name, const char *text,
     return true;
 }
 
+/* Reads --same-error, and selects the states that `kathikon errors` counts. */
+static bool read_same_error(const struct cli *cli, unsigned allowed, struct filter *filter)
+{
+    const char *text = filter_flags.same_error;
+    if (text == NULL) return true;
+    if ((allowed & STATES_FAILED) != 0) filter->states = allowed & STATES_FAILED;
+    filter->same_error = slice_text(text);
+    /* An error such as "--- FAIL: import" is not a flag. */
+    return strchr(text, ' ') != NULL ||
+           read_text(cli, "same-error", text, KTH_REASON_MAX, &filter->same_error);
+}
+
 static bool read_time(const struct cli *cli, const char *name, const char *text, uint64_t *ms_out)
 {
     uint64_t ms = 0;
@@ -103,7 +123,8 @@ bool filter_read(const struct cli *cli, unsigned states, unsigned allowed,
     for (const struct cli_flag *flag = flags; flag->name != NULL; flag++) {
         if (!cli_once(cli, flag->name)) return false;
     }
-    bool good = read_states(cli, allowed, &filter.states) &&
+    bool good = read_same_error(cli, allowed, &filter) &&
+                read_states(cli, allowed, &filter.states) &&
                 read_text(cli, "queue", given->queue, KTH_QUEUE_NAME_MAX, &filter.by.queue) &&
                 read_text(cli, "task", given->task, KTH_WORKER_NAME_MAX, &filter.by.worker) &&
                 read_text(cli, "tag", given->tag, KTH_TAG_MAX, &filter.by.tag) &&
@@ -142,12 +163,41 @@ static bool contains_pattern(struct slice text, struct slice pattern)
     return true;
 }
 
+struct slice error_row_pattern(struct slice reason, uint8_t memory[KTH_ERROR_KIND_MAX])
+{
+    return slice_of(memory + PREFIX_BYTES, error_pattern(reason, memory) - PREFIX_BYTES);
+}
+
+struct slice error_row_line(struct slice reason)
+{
+    const struct slice line = error_line(reason);
+    return slice_of(line.data, text_cut(line, KTH_SEARCH_TEXT_MAX));
+}
+
+/* Returns true if @given is @error, as JSON or a table shows it. */
+static bool is_shown_as(struct slice error, struct slice given)
+{
+    char text[KTH_SEARCH_TEXT_MAX + 4];
+    (void)sanitize_text(&(struct kth_bytes){error.data, error.size}, KTH_SEARCH_TEXT_MAX, text);
+    return slice_equal(given, error) ||
+           slice_equal(given, slice_text(error.size == 0 ? ERROR_BLANK : text));
+}
+
+static bool has_same_error(const struct kth_job *job, struct slice given)
+{
+    uint8_t memory[KTH_ERROR_KIND_MAX];
+    const struct slice reason = job_last_error(job);
+    return job->error_count > 0 && (is_shown_as(error_row_pattern(reason, memory), given) ||
+                                    is_shown_as(error_row_line(reason), given));
+}
+
 bool filter_may_match(const struct filter *filter, const struct kth_job *job)
 {
     const struct query_search *by = &filter->by;
     uint64_t at_ms = job_since_ms(job);
     if ((filter->states >> job->state & 1) == 0 || !job_may_match(by, job)) return false;
     if (at_ms < by->since_ms || (by->until_ms != 0 && at_ms >= by->until_ms)) return false;
+    if (filter->same_error.size > 0 && !has_same_error(job, filter->same_error)) return false;
     if (filter->error.size == 0) return true;
     return job->error_count > 0 && contains_pattern(job_last_error(job), filter->error);
 }

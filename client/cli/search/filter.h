@@ -10,6 +10,7 @@
 #define STATE(name)     (1u << KTH_JOB_##name)
 #define STATES_WAITING  (STATE(SCHEDULED) | STATE(AVAILABLE) | STATE(RETRYABLE))
 #define STATES_FINISHED (STATE(COMPLETED) | STATE(CANCELLED) | STATE(DISCARDED))
+#define STATES_FAILED   (STATE(RETRYABLE) | STATE(DISCARDED))
 #define STATES_ALL      (STATES_WAITING | STATE(EXECUTING) | STATES_FINISHED)
 
 extern struct filter_flags {
@@ -20,6 +21,7 @@ extern struct filter_flags {
     const char *group;
     const char *text;
     const char *error;
+    const char *same_error;
     const char *since;
     const char *until;
 } filter_flags;
@@ -41,6 +43,8 @@ extern struct filter_flags {
         FILTER_FLAG(text, "text", "WORDS", "only jobs that contain this text in any field"), \
         FILTER_FLAG(error, "error", "WORDS",                                                 \
                     "only if the last error contains this; * is a wildcard"),                \
+        FILTER_FLAG(same_error, "same-error", "ERROR",                                       \
+                    "only jobs of this row of kathikon errors"),                             \
         FILTER_FLAG(since, "since", "TIME",                                                  \
                     "only jobs changed since this time or age, such as 1h"),                 \
         FILTER_FLAG(until, "until", "TIME",                                                  \
@@ -48,8 +52,9 @@ extern struct filter_flags {
 
 struct filter {
     unsigned states;
-    struct query_search by; /* The conditions that the cluster evaluates, except for the state. */
-    struct slice error;     /* The CLI evaluates this condition. */
+    struct query_search by;  /* The conditions that the cluster evaluates, except for the state. */
+    struct slice error;      /* The CLI evaluates this condition. */
+    struct slice same_error; /* The CLI evaluates this condition too. */
 };
 
 /* Returns true if any filter flag was given. */
@@ -65,6 +70,14 @@ bool filter_may_match(const struct filter *filter, const struct kth_job *job);
 
 /* Returns a text that every matching job contains, which can be empty. */
 struct slice filter_text(const struct filter *filter);
+
+/* Stands for an empty error, because a filter cannot be empty. */
+#define ERROR_BLANK "(no message)"
+
+/* Return the two forms of @reason in a row of `kathikon errors`. The pattern identifies the row, and
+ * is stored in @memory. A row with one job shows the line instead. */
+struct slice error_row_pattern(struct slice reason, uint8_t memory[KTH_ERROR_KIND_MAX]);
+struct slice error_row_line(struct slice reason);
 
 /* Formats @states as "retryable or discarded", and returns @text. */
 #define STATES_TEXT_SIZE 96

@@ -23,6 +23,8 @@ exits_with 2 'delay DURATION, mute, twice, heal' --faults twice,mutee -- true
 exits_with 2 'from 0ms to 10s' --faults 'delay 11s'
 exits_with 2 'at most 16 commands' --faults "$(printf 'mute,%.0s' {1..16})mute"
 exits_with 2 'put -- in front of a command' phpunit
+exits_with 2 'put -- in front of a command' pytest -q
+exits_with 2 'put -- in front of a command' pytest --lf
 exits_with 2 'requires --port' --listen 127.0.0.1
 exits_with 2 'do not work with TLS' --settings 'tls_cert = node.crt' -- true
 exits_with 127 'cannot run ./missing' --faults 'mute, twice' --faults 'delay 1s,freeze all' -- ./missing
