@@ -258,7 +258,7 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
             "invalid cursor: use the cursor from the previous response to this command");
         return;
     }
-    if (!batch_has_ended(batch)) transition_batch_cancel(fsm, slot);
+    if (!batch_has_ended(batch)) transition_batch_cancel(fsm, slot, cancel->cursor.size == 0);
     size_t size = cancel_members(fsm, slot, cancel->limit, cancel->cursor, cursor);
     size_t begin = result_begin(out, command->type);
     view_batch_put(fsm, slot, COMMAND_VERSION, NULL, out);

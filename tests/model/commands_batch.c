@@ -136,10 +136,10 @@ void commands_put_batch(struct commands *commands, const struct model *model, st
     struct kth_id id = some_batch(commands, model);
     if (choice < 45) {
         put_open(commands, model, to);
-    } else if (choice < 80) {
+    } else if (choice < 72) {
         command_encode_batch_id(to, COMMAND_BATCH_CLOSE, &id);
     } else if (choice < 88) {
-        const struct batch_members cancel = {.id = id, .limit = KTH_PAGE_MAX};
+        const struct batch_members cancel = {.id = id, .limit = choice < 82 ? 1 : KTH_PAGE_MAX};
         command_encode_batch_members(to, COMMAND_BATCH_CANCEL, &cancel);
     } else {
         command_encode_batch_id(to, COMMAND_BATCH_DELETE, &id);

@@ -84,6 +84,8 @@ static bool same_result(struct slice fsm_result, struct slice model_result)
     }
     if (a.type == COMMAND_ACTIONS) return compare_results(a.body, b.body);
     if (a.type == COMMAND_DEAD) return same_dead(a.body, b.body);
+    /* The model omits the cursor of a cancel that has reached its limit. */
+    if (a.type == COMMAND_BATCH_CANCEL && a.body.size > b.body.size) a.body.size = b.body.size;
     if (!slice_equal(a.body, b.body)) {
         SAY("command type %u: the results differ (%zu and %zu bytes)", a.type, a.body.size,
             b.body.size);

@@ -81,6 +81,7 @@ struct model_job {
     bool is_prefetched;    /* These flags describe the latest lease. */
     bool is_isolated;
     bool is_receive;
+    bool is_cancelling;                          /* The cancel of its batch covers the job. */
     bool has_explicit_limit;                     /* Its queue had set 20 attempts. */
     struct error_worker workers[KTH_ERRORS_MAX]; /* One for each error. */
 };

@@ -233,12 +233,16 @@ void model_batch_moved(struct model *model, struct model_job *job)
     struct model_batch *batch = job->batch;
     if (batch == NULL || batch->deleted || has_ended(batch)) return;
     if (job->view.state >= KTH_JOB_COMPLETED) {
+        job->is_cancelling = false;
         member_ended(model, batch, &job->view.id, job->view.state);
         return;
     }
     struct model_member *member = member_of(batch, &job->view.id);
     if (member->state == 0) return;
     member->state = 0; /* it was retried */
+    for (unsigned i = 0; i < model->job_count; i++) {
+        if (model->jobs[i]->batch == batch) model->jobs[i]->is_cancelling = false;
+    }
     count_all(batch);
 }
 
@@ -366,11 +370,12 @@ static void close_batch(struct model *model, struct model_batch *batch)
     judge(model, batch);
 }
 
-/* All members at once, queue by queue and state by state: the random commands set no lower limit. */
-static void cancel_members(struct model *model, const struct model_batch *batch)
+/* Cancels up to @limit members, by queue and then by state. Returns true at the limit. */
+static bool cancel_members(struct model *model, const struct model_batch *batch, uint32_t limit)
 {
     const struct model_job **jobs = calloc(model->job_count + 1, sizeof *jobs);
     unsigned count = 0;
+    unsigned members = 0;
     KTH_ASSERT(jobs != NULL);
     for (unsigned i = 0; i < model->queue_count; i++) {
         for (uint8_t state = KTH_JOB_SCHEDULED; state <= KTH_JOB_RETRYABLE; state++) {
@@ -382,6 +387,8 @@ static void cancel_members(struct model *model, const struct model_batch *batch)
     for (unsigned i = 0; i < count; i++) {
         struct model_job *job = model_find_any(model, &jobs[i]->view.id);
         if (job->batch != batch) continue;
+        job->is_cancelling = model->level >= 8;
+        if (members++ >= limit) continue;
         if (job->view.state == KTH_JOB_EXECUTING) {
             model_request_cancel(model, job);
         } else {
@@ -389,6 +396,7 @@ static void cancel_members(struct model *model, const struct model_batch *batch)
         }
     }
     free(jobs);
+    return members >= limit;
 }
 
 static void apply_batch_cancel(struct model *model, const struct batch_members *cancel,
@@ -413,10 +421,10 @@ static void apply_batch_cancel(struct model *model, const struct batch_members *
         close_batch(model, batch);
         judge(model, batch); /* it may have waited for retries alone */
     }
-    if (!has_ended(batch)) cancel_members(model, batch);
+    bool is_cut = !has_ended(batch) && cancel_members(model, batch, cancel->limit);
     size_t begin = result_begin(results, COMMAND_BATCH_CANCEL);
     put_released_row(results, batch);
-    buffer_put_u16(results, 0);
+    if (!is_cut) buffer_put_u16(results, 0);
     result_end(results, begin);
 }
 

@@ -68,22 +68,6 @@ uint64_t model_chain_pending(const struct model *model, struct slice options)
     return pending;
 }
 
-uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job,
-                                bool is_strict)
-{
-    struct job_after after;
-    uint64_t unfinished = 0;
-    if (!job_after_find(model_slice(job->view.options), &after)) return 0;
-    for (uint32_t i = 0; i < after.count; i++) {
-        struct kth_id id = job_after_at(&after, i);
-        const struct model_job *upstream = model_find_any(model, &id);
-        if (upstream == NULL || upstream->view.inserted_at_ms > job->view.inserted_at_ms) continue;
-        bool counts_failure = is_strict && verdict_of(upstream) == VERDICT_FAILED;
-        if (verdict_of(upstream) == VERDICT_NONE || counts_failure) unfinished |= (uint64_t)1 << i;
-    }
-    return unfinished;
-}
-
 static uint64_t waits_since(const struct model_job *job)
 {
     return job->retry_seq != 0 ? job->retry_seq : job->view.seq;
@@ -108,7 +92,9 @@ static bool comes_before(const struct turn *a, const struct turn *b)
     return a->place < b->place;
 }
 
-static bool next_turn(const struct model *model, struct turn *turn_out)
+/* Finds the next dependent of @upstream, or of any job if that is NULL. */
+static bool next_turn(const struct model *model, const struct model_job *upstream,
+                      struct turn *turn_out)
 {
     bool found = false;
     for (unsigned i = 0; i < model->job_count; i++) {
@@ -123,7 +109,7 @@ static bool next_turn(const struct model *model, struct turn *turn_out)
             turn.first = model_find_any(model, &id);
             turn.failed = after.failed;
             enum verdict verdict = verdict_of(turn.first);
-            if (verdict == VERDICT_NONE) continue;
+            if (verdict == VERDICT_NONE || (upstream != NULL && turn.first != upstream)) continue;
             if (verdict == VERDICT_FAILED && after.failed == JOB_AFTER_WAIT) continue;
             if (found && !comes_before(&turn, turn_out)) continue;
             *turn_out = turn;
@@ -133,17 +119,39 @@ static bool next_turn(const struct model *model, struct turn *turn_out)
     return found;
 }
 
+uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job,
+                                bool is_strict)
+{
+    struct job_after after;
+    uint64_t unfinished = 0;
+    if (!job_after_find(model_slice(job->view.options), &after)) return 0;
+    for (uint32_t i = 0; i < after.count; i++) {
+        struct kth_id id = job_after_at(&after, i);
+        const struct model_job *upstream = model_find_any(model, &id);
+        if (upstream == NULL || upstream->view.inserted_at_ms > job->view.inserted_at_ms) continue;
+        bool counts_failure = is_strict && verdict_of(upstream) == VERDICT_FAILED;
+        if (verdict_of(upstream) == VERDICT_NONE || counts_failure) unfinished |= (uint64_t)1 << i;
+        struct turn earlier;
+        bool unblocks = verdict_of(upstream) == VERDICT_DONE || after.failed == JOB_AFTER_RUN;
+        if (model->level >= 8 && unblocks && !upstream->gone &&
+            next_turn(model, upstream, &earlier)) {
+            unfinished |= (uint64_t)1 << i;
+        }
+    }
+    return unfinished;
+}
+
 bool model_chain_ready(const struct model *model)
 {
     struct turn turn;
-    return next_turn(model, &turn);
+    return next_turn(model, NULL, &turn);
 }
 
 uint32_t model_chain_work(struct model *model, uint32_t work)
 {
     struct turn turn;
     uint32_t moved = 0;
-    for (; moved < work && next_turn(model, &turn); moved++) {
+    for (; moved < work && next_turn(model, NULL, &turn); moved++) {
         struct model_job *job = turn.second;
         if (verdict_of(turn.first) != VERDICT_DONE && turn.failed != JOB_AFTER_RUN) {
             model_move(model, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
