@@ -120,7 +120,8 @@ LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks client_python clie
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   push static_names notify migrating development)
 SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows \
-  released_runbooks spool_releases intervals monitor operate overload_order golden),$(sort $(wildcard tests/integration/*/test_*.sh))) \
+  released_runbooks spool_releases intervals monitor operate overload_order bulk_upgrade golden), \
+  $(sort $(wildcard tests/integration/*/test_*.sh))) \
   $(call scripts,golden@newest golden@older)
 
 # Earlier releases are built from git, so their tests are skipped in a source archive.
@@ -139,7 +140,7 @@ else
   LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
   COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
     $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor \
-    operate overload_order)
+    operate overload_order bulk_upgrade)
 endif
 $(call passed,releases):
 	@$(TEST) $@ echo 'MISSING: the tests of earlier releases and of the release files need a git clone'

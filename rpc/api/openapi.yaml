@@ -55,7 +55,7 @@ info:
     ignore the keys that you do not recognize. In a request, `null` is the same as omitting the key, except for `args`, `result`,
     `meta` and queue settings. Boolean options default to `false`.
 
-    **Acting on all matching jobs.** `POST /v1/jobs/cancel` with `{"where": {"state": "available", "queue": "mail"}}` cancels all
+    **Acting on all matching jobs.** `POST /v1/jobs/cancel` with `{"where": {"states": ["available"], "queue": "mail"}}` cancels all
     jobs that match the filter. `retry`, `change` and `delete` accept a filter too. Each request works for up to two seconds. While
     `more` is true in the response, send the response's `next` value to continue.
 servers:
@@ -3158,11 +3158,12 @@ components:
 
     Where:
       description: |
-        Selects all jobs in this state that match the other keys. Jobs that enter the state after the first request are not affected.
-        Requires `state` or `batch`
+        Selects the jobs that match all keys. Jobs that had none of the selected states at the first request are not affected.
+        Requires `states`, `state` or `batch`. Without `states`, an empty `queue`, `worker`, `task`, `tag`, `text` or `error` matches
+        every job
       type: object
       additionalProperties: false
-      not: {not: {anyOf: [{required: [state]}, {required: [batch]}]}}
+      not: {not: {anyOf: [{required: [state]}, {required: [batch]}, {required: [states]}]}}
       properties:
         state: {$ref: '#/components/schemas/State'}
         queue: {type: string}
@@ -3171,7 +3172,7 @@ components:
         tag: {type: string}
         group: {type: string, minLength: 1}
         batch: {$ref: '#/components/schemas/Id',
-          description: 'Only members of this batch. Without `state`, selects all members that the action applies to'}
+          description: 'Only members of this batch. Without a state, selects all members that the action applies to'}
         text: {type: string, maxLength: 255, description: 'Text to find in the arguments, `meta` or the last error'}
         error: {type: string, maxLength: 200,
           description: 'The kind of the last error, given as an `error` value from `GET /v1/jobs/errors`'}
@@ -3180,6 +3181,8 @@ components:
         session: {$ref: '#/components/schemas/Id', description: Only jobs that this session is running}
         deep: {type: boolean, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
         any_case: {type: boolean, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
+        states: {type: array, items: {$ref: '#/components/schemas/State'},
+          description: 'One or more states, instead of `state`. Empty strings are then rejected. Requires feature level 8'}
     Dry: {type: boolean, description: Count the matching jobs without changing them}
     Next:
       description: Continues a request that acts on all matching jobs

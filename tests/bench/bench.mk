@@ -39,6 +39,7 @@ capacity: $(PROGRAMS) $(BENCH)
 	@tests/bench/report.py $(BENCH_TO)/capacity.jsonl
 bench-actions: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/bulk_actions.sh
+	@$(TEST_ENV) tests/bench/bulk_cancel.py "$$(tests/bench/build_release.sh 0.7.0)/kathikond"
 bench-dashboard: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/dashboard.py
 bench-start: $(PROGRAMS)

@@ -66,5 +66,7 @@ static int redrive_run(struct cli *cli)
 const struct cli_command command_queues_redrive = {
     "queues redrive", "QUEUE",
     "move the jobs of a dead-letter queue back to their source queues\n"
-    "Each job's attempt count is reset. To set up a dead-letter queue, use `queues set`.\n",
+    "Each job's attempt count is reset. To set up a dead-letter queue, use `queues set`.\n"
+    "If workers serve QUEUE, first pause it and wait for its running jobs. Otherwise, the workers\n"
+    "can run an ordered group out of order.\n",
     flags, redrive_run};

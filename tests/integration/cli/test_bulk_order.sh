@@ -155,6 +155,14 @@ kathikon search --task step --json | jq -e '[.jobs | sort_by(.id)[].cancelled_at
   fail 'a job could start, because its dependency was cancelled first'
 passed 'a cancel by filter handles dependents first'
 
+step=$(kathikon enqueue step --queue spared)
+quietly kathikon enqueue cleanup --queue spared --after "$step" --if-failed run
+quietly kathikon cancel --queue spared --state available --yes
+[ "$(available spared 'map(.worker)')" = '["cleanup"]' ] || fail 'the cancel took a cleanup that it had not selected'
+kathikon group cancel '' g --yes &>said && fail 'an empty name selects every queue'
+kathikon group cancel spared '' --yes &>said && fail 'an empty key selects every group'
+passed 'a cancel spares the jobs that it has not selected'
+
 # Job 0 waits for the gate, jobs 1 to 3 wait for job 0, and job 4 waits for job 1.
 links=("$(kathikon enqueue gate --queue gate)")
 for after in 0 1 1 1 2; do

@@ -355,6 +355,16 @@ class Json(unittest.TestCase):
         self.rejects("NonExistentQueue", self.delete, held)
         self.rejects("NonExistentQueue", self.sqs.GetQueueUrl, QueueName=self.name)
 
+    def test_a_purge_delivers_no_blocked_message(self):
+        self.create(".fifo", **FIFO)
+        for body in ("deposit", "withdrawal"):
+            self.send(body, MessageGroupId="account")
+        self.receive(VisibilityTimeout=3600)
+        waiting = self.sqs.start(*self.sqs.prepare("ReceiveMessage", {"QueueUrl": self.url, "WaitTimeSeconds": 1}))
+        self.assertEqual(self.counts(), [1, 1, 0])
+        self.sqs.PurgeQueue(QueueUrl=self.url)
+        self.assertFalse(self.sqs.finish(waiting, "ReceiveMessage").get("Messages"))
+
     def test_a_purge_and_a_delete_continue_after_their_client_disconnects(self):
         self.create()
         jobs = (json.dumps({"worker": "a", "queue": self.name}) + "\n").encode() * 5000

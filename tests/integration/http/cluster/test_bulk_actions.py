@@ -3,7 +3,7 @@ import itertools
 import signal
 import threading
 
-from api import FOREVER_MS, LINES, get, store
+from api import FOREVER_MS, HOUR_MS, LINES, get, store
 from harness import wait_for
 from nodes import NODES, NodesTest
 
@@ -48,6 +48,14 @@ class RunsTest(NodesTest):
         self.assertEqual([answer["refused"] for answer in answers], [0] * len(answers))
         self.assertEqual(sum(answer["done"] for answer in answers), COUNT)
         self.assertEqual(self.counts(other), {"available": len(later), "cancelled": COUNT})
+
+    def test_a_request_without_states_makes_progress_if_its_first_pass_is_slow(self):
+        store(1500, queue=self.queue, schedule_in_ms=HOUR_MS)
+        leader = self.leader()
+        leader.process.send_signal(signal.SIGSTOP)
+        threading.Timer(1.5, leader.process.send_signal, [signal.SIGCONT]).start()  # The passes get one second to reach a job.
+        first = self.ask(self.others(leader)[0], "POST", "/v1/jobs/cancel?run_ms=0", {"where": {"state": "scheduled", "queue": self.queue}})
+        self.assertEqual([answer["done"] for answer in self.go_on(first)][:2], [1000, 500])
 
     def test_an_ordered_group_keeps_its_order_if_the_leader_dies_during_its_move(self):
         def order(queue):

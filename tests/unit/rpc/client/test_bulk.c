@@ -1,7 +1,7 @@
 /* test_bulk.c - Merging search results, adding up errors, and the scans of a retry by filter. */
+#include "rpc/client/bulk/bulk_scan.h"
 #include "rpc/client/bulk/error_ranking.h"
 #include "rpc/client/bulk/job_ranking.h"
-#include "rpc/client/bulk/retry_scan.h"
 #include "tests/support/test.h"
 
 /* Ranks @jobs, in which each id is a letter and each time a digit, and keeps three of them. */
@@ -62,21 +62,21 @@ TEST(a_frequent_error_keeps_its_sum_when_the_other_rows_are_replaced)
 TEST(the_flags_of_a_retry_keep_the_values_of_released_continuation_tokens)
 {
     static const uint8_t at_start[] = {1, 9, 25};
-    static struct retry_scan scan;
+    static struct bulk_scan scan = {.passes.verb = BULK_RETRY};
     const struct kth_job dependency = {.state = KTH_JOB_DISCARDED};
-    retry_scan_start(&scan);
+    bulk_scan_start(&scan);
     for (size_t i = 0; i < sizeof at_start; i++) {
         assert_int_equal(scan.flags, at_start[i]);
-        retry_scan_found(&scan, 0, &dependency, true);
+        bulk_scan_found(&scan, 0, &dependency, true);
         assert_int_equal(scan.flags, at_start[i] + 2);
-        retry_scan_progress(&scan);
+        bulk_scan_progress(&scan);
         assert_int_equal(scan.flags, at_start[i] + 6);
-        assert_true(retry_scan_next(&scan));
+        assert_true(bulk_scan_next(&scan));
     }
     /* A scan without progress is followed by a final scan that defers nothing. */
-    retry_scan_found(&scan, 0, &dependency, true);
-    assert_true(retry_scan_next(&scan));
-    retry_scan_found(&scan, 0, &dependency, true);
+    bulk_scan_found(&scan, 0, &dependency, true);
+    assert_true(bulk_scan_next(&scan));
+    bulk_scan_found(&scan, 0, &dependency, true);
     assert_int_equal(scan.flags, 8);
-    assert_false(retry_scan_next(&scan));
+    assert_false(bulk_scan_next(&scan));
 }

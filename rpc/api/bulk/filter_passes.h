@@ -1,0 +1,31 @@
+/* filter_passes.h - Steps an HTTP action by filter through its passes, and selects its jobs.
+ *
+ * The passes of bulk_passes.h need feature level 8, because an older node would misread the pass in a
+ * continuation token. Pass 0 stands for a single scan in list order, which every release supports. */
+#ifndef KTH_RPC_API_BULK_FILTER_PASSES_H
+#define KTH_RPC_API_BULK_FILTER_PASSES_H
+
+#include "rpc/api/bulk/filter_body.h"
+
+/* Returns false if @action accepts no filter, because it needs a lease token or is not idempotent. */
+bool filter_passes_verb(const struct job_action *action, enum bulk_verb *verb_out);
+
+/* Chooses the passes for the parsed @body. */
+void filter_passes_choose(const struct filter_body *body, enum bulk_verb verb);
+
+/* These three functions point the list at a pass. They return false if, respectively, the filter needs
+ * a higher feature @level, the continuation token is invalid, or the action has ended. */
+bool filter_passes_start(const struct filter_body *body, uint64_t level);
+bool filter_passes_resume(const struct filter_body *body);
+bool filter_passes_next(const struct filter_body *body);
+
+/* Returns true if the filter lacks `states`, and the current pass leaves jobs to a later pass. */
+bool filter_passes_are_optional(const struct filter_body *body);
+
+/* Replaces the optional passes with a single scan, which starts from the beginning. */
+void filter_passes_abandon(const struct filter_body *body);
+
+/* Returns true if @job had a selected state when the action started, and still needs the action. */
+bool filter_passes_select(const struct filter_body *body, const struct kth_job *job);
+
+#endif

@@ -1,0 +1,40 @@
+/* dependent_window.h - Sorts the dependent jobs of many list pages by their enqueue order.
+ *
+ * A scan lists one queue after another, so it can retry only a few links of a chain that alternates
+ * between queues. In enqueue order, dependencies come first, and one pass retries the whole chain.
+ * Imported jobs can deviate from that order, so the caller must still check each dependency.
+ *
+ * A cancel needs the opposite order, because cancelling a job starts its cleanups. Siblings, which have
+ * the same dependencies, stay oldest first, because a retry gives an ordered group the order of the
+ * cancels. */
+#ifndef KTH_RPC_CLIENT_BULK_DEPENDENT_WINDOW_H
+#define KTH_RPC_CLIENT_BULK_DEPENDENT_WINDOW_H
+
+#include "rpc/client/action_plan.h"
+
+struct dependent_window {
+    struct buffer jobs;
+    struct buffer dependencies;
+    bool cancels;
+};
+
+void dependent_window_init(struct dependent_window *window);
+void dependent_window_release(struct dependent_window *window);
+
+/* Adds @job if it has dependencies. Returns false if memory runs out. */
+bool dependent_window_add(struct dependent_window *window, const struct kth_job *job);
+
+/* Returns true if the caller must not add another page. */
+bool dependent_window_is_full(const struct dependent_window *window);
+
+static inline bool dependent_window_is_empty(const struct dependent_window *window)
+{
+    return window->jobs.size == 0;
+}
+
+void dependent_window_sort(struct dependent_window *window);
+
+/* Moves the first jobs of the sorted @window into the empty @plan. */
+void dependent_window_take(struct dependent_window *window, struct action_plan *plan);
+
+#endif

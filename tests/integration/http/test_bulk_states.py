@@ -1,0 +1,76 @@
+"""Tests filters with `states`, and the scripts that filters without `states` must keep serving."""
+from api import FOREVER_MS, HOUR_MS, ApiTest, post, store
+
+WAITING = ["scheduled", "available", "retryable"]
+
+
+class StatesTest(ApiTest):
+    def step(self, verb, body):
+        """Handles as few jobs as one request can."""
+        return self.good(post(f"/v1/jobs/{verb}?run_ms=0&timeout_ms={FOREVER_MS}", body))
+
+    def start(self, verb, states, **fields):
+        return self.step(verb, {"where": {"queue": self.queue, "states": states}, **fields})
+
+    def finish(self, verb, first):
+        """Returns the sums of `done` and `refused`."""
+        steps = [first]
+        while steps[-1]["more"]:
+            self.assertLess(len(steps), 100)
+            steps.append(self.step(verb, {"next": steps[-1]["next"]}))
+        return sum(step["done"] for step in steps), sum(step["refused"] for step in steps)
+
+    def pass_cutoff(self):
+        """Waits until the cluster's clock has advanced, so that further changes count as later than the action's start."""
+        times = (self.show(self.make(queue="clock"))["inserted_at_ms"] for _ in range(10000))
+        now = next(times)
+        self.assertTrue(any(time > now for time in times))
+
+    def test_invalid_states_and_empty_values_change_nothing(self):
+        job = self.make()
+        for field, value in [*((key, "") for key in ("queue", "worker", "task", "tag", "group", "text", "error", "batch", "session")),
+                             *(("states", states) for states in ([], "available", ["available", "ready"], [None], [["available"]]))]:
+            with self.subTest(field, value=value):
+                self.refused(post("/v1/jobs/cancel", {"where": {"queue": self.queue, "states": WAITING, field: value}}), 400, "invalid", field=field)
+        self.refused(post("/v1/jobs/cancel", {"where": {"state": "available", "states": WAITING}}), 400, "invalid", field="states")
+        self.assertEqual(self.show(job)["state"], "available")
+
+    def test_without_states_an_empty_value_matches_every_job(self):
+        self.make()
+        self.assertEqual(self.step("cancel", {"where": {"queue": self.queue, "state": "available", "tag": ""}})["done"], 1)
+
+    def test_each_job_is_counted_once(self):
+        self.held()
+        self.make()
+        self.make(schedule_in_ms=HOUR_MS)
+        for verb, fields, expected in ("cancel", {"dry": True}, (3, 0)), ("change", {"priority": 1}, (2, 1)), ("delete", {}, (2, 1)):
+            first = self.start(verb, [*WAITING, "executing"], **fields)
+            self.pass_cutoff()
+            self.assertEqual(self.finish(verb, first), expected, verb)
+
+    def test_an_action_follows_the_selected_jobs_and_no_others(self):
+        running, token = self.held()
+        selected = self.make()
+        first = self.start("cancel", WAITING)
+        self.pass_cutoff()
+        self.good(post(f"/v1/jobs/{selected}/fail", {"token": self.claim()[0]["token"], "reason": "down"}))
+        self.good(post(running + "/release", {"token": token}))
+        self.make()
+        self.assertEqual(self.finish("cancel", first), (1, 0))
+        self.assertEqual(self.show(selected)["state"], "cancelled")
+
+    def test_a_cleanup_outside_the_states_runs(self):
+        self.make()
+        job = self.claim()[0]
+        self.good(post(f"/v1/jobs/{job['id']}/fail", {"token": job["token"], "reason": "down", "retry_in_ms": HOUR_MS}))
+        cleanup = self.make(after=[job["id"]], if_failed="run")
+        first = self.start("cancel", ["available", "retryable"])
+        self.pass_cutoff()
+        self.assertEqual(self.finish("cancel", first), (1, 0))
+        self.assertEqual(self.show(cleanup)["state"], "available")
+
+    def test_a_script_may_resend_its_body_until_nothing_is_done(self):
+        for verb, fields in ("cancel", {}), ("delete", {}), ("change", {"queue": self.queue + ".new"}):
+            store(1500, queue=self.queue, schedule_in_ms=HOUR_MS)
+            body = {"where": {"queue": self.queue, "state": "scheduled"}, **fields}
+            self.assertEqual([self.step(verb, body)["done"] for _ in range(3)], [1000, 500, 0], verb)
