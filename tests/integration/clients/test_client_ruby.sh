@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Ruby package: its own tests, TLS, Rails, its documented examples, and the built gem. Arguments select parts
-# by name. The tests use the first Ruby on the PATH. The three `rails` parts need Rails, so the default list omits
+# by name. The tests use the first Ruby on the PATH. The `rails` parts need Rails, so the default list omits
 # them for a Ruby that is not Debian's and lacks it.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
@@ -22,6 +22,10 @@ rails_steps() {
 
 rails_queues() {
   ruby "$root/tests/integration/clients/ruby/test_rails_queues.rb"
+}
+
+rails_keys() {
+  ruby "$root/tests/integration/clients/ruby/test_rails_keys.rb"
 }
 
 tls() {
@@ -60,7 +64,7 @@ bundler() {
 if [ $# -eq 0 ]; then
   set -- suite tls pages gem bundler
   if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
-    set -- "$@" rails rails_steps rails_queues
+    set -- "$@" rails rails_steps rails_queues rails_keys
   else
     echo "MISSING: Rails is not tested, because $(command -v ruby) does not have it"
   fi

@@ -67,8 +67,8 @@ module Kathikon
 
     def write_file(jobs, name)
       lines = jobs.map { |job| line(job) }
-      suffix = trace_suffix(((FILE_BYTES - lines.sum(&:bytesize)) / lines.size) - 1)
-      text = lines.map { |line| "#{line}#{suffix}\n" }.join
+      suffix_bytes_max = ((FILE_BYTES - lines.sum(&:bytesize)) / lines.size) - 1
+      text = jobs.zip(lines).map { |job, line| "#{line}#{trace_suffix(job, suffix_bytes_max)}\n" }.join
       raise Invalid.new("the jobs have #{text.bytesize} bytes; a spool file holds #{FILE_BYTES}", field: "args") if text.bytesize > FILE_BYTES
       raise Errno::ENOSPC, "the file system of #{@directory} has less than #{FREE_PERCENT}% free" if nearly_full?
       publish(name, text)
@@ -85,10 +85,10 @@ module Kathikon
       Kathikon.to_json(body)
     end
 
-    # Returns the bits of the current trace context as spaces and tabs, which relays before release 0.6
+    # Returns the bits of the job's trace context as spaces and tabs, which relays before release 0.6
     # ignore. It omits the `tracestate` if the result would be longer than `bytes_max`.
-    def trace_suffix(bytes_max)
-      context = Tracing.context or return ""
+    def trace_suffix(job, bytes_max)
+      context = job.trace || Tracing.context or return ""
       fitting = [context, context.partition(" ").first].find { |text| text.bytesize * 8 <= bytes_max }
       fitting.to_s.unpack1("B*").tr("01", " \t")
     rescue StandardError # the job matters more than its trace

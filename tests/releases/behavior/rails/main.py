@@ -5,7 +5,7 @@ from pathlib import Path
 
 from database_driver.active_jobs import ActiveJobs
 from database_driver.jobs import Case, combine
-from processes import Node, start, stop
+from processes import Node, output, start, stop
 from version import CLIENT, since
 
 HERE = Path(__file__).parent
@@ -46,3 +46,5 @@ if not os.environ.get("KATHIKON_COMPAT"):
     jobs.begin(combine(["no hook"], ["RetryOnJob"], ["charge step"], ["shutdown"]))
 stop(*workers)
 jobs.report()
+if since("0.7.0") and not os.environ.get("KATHIKON_COMPAT"):
+    print(output(RUBY, HERE / "keys.rb"), end="")
