@@ -2,6 +2,7 @@ package kathikon
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -11,6 +12,9 @@ import (
 var jobStates = []string{"scheduled", "retryable", "available", "executing", "completed", "discarded", "cancelled"}
 
 var waitingStates, unfinishedStates, finalStates = jobStates[:3], jobStates[:4], jobStates[4:]
+
+// Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
+var cancelOrder = append([]string{"scheduled", "available", "retryable", "executing"}, finalStates...)
 
 // Selection is the set of jobs that match some filters. Each filter returns a new Selection:
 //
@@ -91,14 +95,22 @@ func (s Selection) with(name, value string) Selection {
 	return s
 }
 
-// eachState calls visit with the filter for each selected state, or else for each default state.
-func (s Selection) eachState(states []string, visit func(where map[string]string) error) error {
+// statesOr returns the selected states, or else the default states.
+func (s Selection) statesOr(defaults []string) []string {
 	if s.states != nil {
-		states = s.states
+		return s.states
 	}
-	err := s.err
-	for i := 0; i < len(states) && err == nil; i++ {
-		err = visit(s.with("state", states[i]).where)
+	return defaults
+}
+
+// eachState calls visit for each state that is in both lists, and stops at the first error.
+func eachState(order, selected []string, visit func(state string) error) (err error) {
+	for _, state := range order {
+		for _, other := range selected {
+			if state == other && err == nil {
+				err = visit(state)
+			}
+		}
 	}
 	return err
 }
@@ -114,9 +126,12 @@ func (s Selection) request(ctx context.Context, method, path string, body, respo
 
 // Each calls visit for each job, one page at a time. It stops at the first error and returns it.
 func (s Selection) Each(ctx context.Context, visit func(*Info) error) error {
-	return s.eachState(jobStates, func(where map[string]string) error {
-		query := url.Values{}
-		for name, value := range where {
+	if s.err != nil {
+		return s.err
+	}
+	return eachState(jobStates, s.statesOr(jobStates), func(state string) error {
+		query := url.Values{"state": {state}}
+		for name, value := range s.where {
 			query.Set(name, value)
 		}
 		if s.isFull {
@@ -137,19 +152,7 @@ func (s Selection) Count(ctx context.Context) (int, error) {
 
 // CancelAll cancels the waiting jobs, and asks the running jobs to stop.
 func (s Selection) CancelAll(ctx context.Context) (BulkResult, error) {
-	total, err := s.run(ctx, "cancel", unfinishedStates, fields{"request": true})
-	if s.states == nil {
-		s.states = unfinishedStates
-	}
-	for i, state := range s.states {
-		if state == "executing" && i > 0 && err == nil {
-			// A running job that failed or snoozed meanwhile is back in a state that was already scanned.
-			var again BulkResult
-			again, err = s.States(s.states[:i]...).CancelAll(ctx)
-			total.Done += again.Done
-		}
-	}
-	return total, err
+	return s.run(ctx, "cancel", unfinishedStates, fields{"request": true})
 }
 
 // RetryAll retries the discarded jobs, or the jobs in the selected states.
@@ -163,10 +166,17 @@ func (s Selection) DeleteAll(ctx context.Context) (BulkResult, error) {
 }
 
 func (s Selection) run(ctx context.Context, action string, states []string, first fields) (total BulkResult, err error) {
-	if s.err == nil && s.where == nil && s.states == nil && first["dry"] == nil {
+	if s.err != nil {
+		return total, s.err
+	}
+	if s.where == nil && s.states == nil && first["dry"] == nil {
 		return total, invalid("where", "a bulk %s needs a filter, such as Jobs().Queue(name)", action)
 	}
-	err = s.eachState(states, func(where map[string]string) error {
+	hasStarted, isRepeat := false, false
+	send := func(where fields) error {
+		for name, value := range s.where {
+			where[name] = value
+		}
 		first["where"] = where
 		for body := first; ; {
 			var part struct {
@@ -175,14 +185,35 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 			}
 			failure := s.request(ctx, http.MethodPost, "/v1/jobs/"+action, body, &part)
 			total.Done += part.Done
-			if part.Refused > 0 {
+			if part.Refused > 0 && !isRepeat {
 				total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)
 			}
 			if failure != nil || part.Next == "" {
 				return failure
 			}
-			body = fields{"next": part.Next}
+			body, hasStarted = fields{"next": part.Next}, true
 		}
-	})
+	}
+	order, repeats := jobStates, []string{}
+	if states = s.statesOr(states); len(states) > 1 && first["dry"] == nil {
+		if err = send(fields{"states": states}); hasStarted || !rejectsStates(err) {
+			return total, err
+		}
+		if action != "retry" {
+			order, repeats = cancelOrder, waitingStates
+		}
+	}
+	sendState := func(state string) error { return send(fields{"state": state}) }
+	if err = eachState(order, states, sendState); err == nil {
+		// The repeats find the jobs that have moved to a state that was already scanned.
+		isRepeat = true
+		err = eachState(repeats, states, sendState)
+	}
 	return total, err
+}
+
+// rejectsStates reports whether the cluster is below feature level 8, and so accepts only one state at a time.
+func rejectsStates(err error) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Is(ErrInvalid) && (e.Field == "states" || strings.HasPrefix(e.Detail, "states: no such key"))
 }

@@ -25,6 +25,8 @@ class Link:
         self.fault = None
         self.seen = Counter()
         self.before = {}  # by a text in a request's body: a coroutine function to await once, before forwarding the request
+        self.responses = {}  # by a text in a request's body: the response that replaces the node's
+        self.bodies = []
         self.connections = set()  # a task for each connection
         self.forgotten = set()
         self.uploads = set()  # the readers of the slow uploads, which block health checks
@@ -61,6 +63,7 @@ class Link:
             await asyncio.sleep(FAR_SECONDS)
         if body:
             self.requests.append((self, asyncio.current_task()))
+            self.bodies.append(body)
         is_congested = not body and not all(upload.at_eof() for upload in self.uploads)
         if body and self.fault == "slow":
             self.uploads.add(client)
@@ -70,6 +73,9 @@ class Link:
             return REFUSALS[self.fault]
         if self.fault == "lacks the route" and b" /v1/" in head:
             return refusal(404, "urn:kathikon:not_found", "no such route")
+        for text, response in self.responses.items():
+            if text in body:
+                return response
         if self.fault == "short runs" and body:
             head = head.replace(b"?", b"?run_ms=0&", 1)
         if head.startswith(b"GET /v1/jobs?"):

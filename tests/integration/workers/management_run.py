@@ -2,9 +2,11 @@
 import asyncio
 import json
 import uuid
+from itertools import groupby
 
 from nodes import FACTOR, PATIENCE
 from producer_run import ProducerRun, expect
+from proxy import answer
 
 
 def fits(got, want):
@@ -23,6 +25,7 @@ class ManagementRun(ProducerRun):
 
     async def call(self, name, arguments):
         self.links[0].seen.clear()
+        self.links[0].bodies.clear()
         self.producer.stdin.write(json.dumps({"call": name, "with": arguments}).encode() + b"\n")
         line = await asyncio.wait_for(self.producer.stdout.readline(), PATIENCE * FACTOR)
         return json.loads(line, object_pairs_hook=lambda pairs: {key.lower(): value for key, value in pairs})  # Go capitalizes keys.
@@ -52,9 +55,29 @@ class ManagementRun(ProducerRun):
     async def step_store(self, count, fields):
         await self.step_node("POST", "/v1/jobs/enqueue", {"jobs": [{"worker": "t", "queue": self.queue, **fields}] * count})
 
-    async def step_discard(self):
+    async def step_node_rejects(self, text, problem):
+        body = json.dumps({"type": "urn:kathikon:invalid", "status": 400, **problem})
+        self.links[0].responses = {text.encode(): answer(400, "application/problem+json", body)}
+
+    async def step_node_refuses(self, state):
+        body = json.dumps({"done": 1, "refused": 1, "detail": "forbidden", "more": False})
+        self.links[0].responses[f'"{state}"'.encode()] = answer(200, "application/json", body)
+
+    async def step_sent(self, want):
+        filters = [body["where"] for body in map(json.loads, self.links[0].bodies) if "where" in body]
+        got = " ".join(where.get("state", "states") for where, _ in groupby(filters))  # A client may repeat a request.
+        expect(got == want, f"the call sent {got!r} instead of {want!r}")
+
+    async def step_report(self, verb, fields):
         [job] = (await self.clusters["ours"].call("POST", "/v1/jobs/claim", {"queues": [self.queue]}))["jobs"]
-        await self.step_node("POST", f"/v1/jobs/{job['id']}/fail", {"token": job["token"], "reason": "no", "permanent": True})
+        await self.step_node("POST", f"/v1/jobs/{job['id']}/{verb}", {"token": job["token"], **fields})
+
+    async def step_discard(self):
+        await self.step_report("fail", {"reason": "no", "permanent": True})
+
+    async def step_keep_claiming(self):
+        self.links[0].before[b"{"] = self.step_keep_claiming
+        await self.step_node("POST", "/v1/jobs/claim", {"queues": [self.queue]})
 
     async def step_fail_before(self, text):
         [job] = (await self.clusters["ours"].call("POST", "/v1/jobs/claim", {"queues": [self.queue]}))["jobs"]

@@ -19,6 +19,9 @@ defmodule Kathikon.Jobs do
   @final [:completed, :discarded, :cancelled]
   # The order in which jobs advance, so that a scan follows them.
   @states @waiting ++ [:executing | @final]
+  # Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
+  @cancel_order [:scheduled, :available, :retryable, :executing | @final]
+  @nothing %{done: 0, refused: 0, reason: nil}
 
   @doc false
   @spec states() :: [atom()]
@@ -45,10 +48,11 @@ defmodule Kathikon.Jobs do
   def stream(opts \\ []) do
     client = client!(opts, [:full | @filters])
     if_missing = if opts[:queue], do: %{"jobs" => []}
+    {where, states} = conditions(opts, @states)
+    query = Map.put(where, :whole, opts[:full] == true)
 
-    opts
-    |> conditions(@states)
-    |> Stream.flat_map(&Results.pages(client, "/v1/jobs", Map.put(&1, :whole, opts[:full] == true), if_missing))
+    states
+    |> Stream.flat_map(&Results.pages(client, "/v1/jobs", Map.put(query, :state, &1), if_missing))
     |> Stream.flat_map(& &1["jobs"])
     |> Stream.map(&Job.from_response/1)
   end
@@ -59,22 +63,7 @@ defmodule Kathikon.Jobs do
 
   @doc "Cancels the waiting jobs, and asks the running jobs to stop."
   @spec cancel_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
-  def cancel_all(opts) do
-    unfinished = @waiting ++ [:executing]
-
-    with {:ok, first} <- run(opts, :cancel, unfinished, %{request: true}),
-         {:ok, again} <- cancel_requeued(opts, Keyword.get(opts, :states, unfinished)),
-         do: {:ok, %{first | done: first.done + again.done}}
-  end
-
-  # A running job that failed or snoozed meanwhile is back in a state that was already scanned.
-  defp cancel_requeued(opts, states) do
-    waiting = Enum.filter(@waiting, &(&1 in states))
-
-    if :executing in states and waiting != [],
-      do: cancel_all(Keyword.put(opts, :states, waiting)),
-      else: {:ok, %{done: 0}}
-  end
+  def cancel_all(opts), do: run(opts, :cancel, @waiting ++ [:executing], %{request: true})
 
   @doc "Retries the discarded jobs, or the jobs in the given `:states`."
   @spec retry_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()
@@ -86,7 +75,7 @@ defmodule Kathikon.Jobs do
 
   defp client!(opts, known), do: Options.client!(opts ++ [client: Routing.of_task!(opts[:worker])], known)
 
-  # Returns the API's filter for each selected state.
+  # Returns the API's filter and the selected states.
   defp conditions(opts, default_states) do
     given = Options.check!(Keyword.take(opts, @filters), :filters, "each filter once", &(&1 == Keyword.new(&1)))
     {states, filters} = Keyword.pop(given, :states, default_states)
@@ -98,8 +87,9 @@ defmodule Kathikon.Jobs do
       &(match?([_ | _], &1) and Enum.uniq(&1) -- @states == [])
     )
 
-    where = Map.new(filters, &condition/1)
-    for state <- @states, state in states, do: Map.put(where, :state, state)
+    # The worker :"" selects every task, but the API rejects an empty value together with several states.
+    where = for {name, value} <- Enum.map(filters, &condition/1), value != "", into: %{}, do: {name, value}
+    {where, Enum.filter(@states, &(&1 in states))}
   end
 
   defp condition({:worker, worker}) when is_atom(worker) and worker != nil, do: {:task, Job.name(worker)}
@@ -112,19 +102,41 @@ defmodule Kathikon.Jobs do
     if Keyword.take(opts, @filters) == [] and not is_map_key(fields, :dry),
       do: raise(ArgumentError, "#{action}_all needs a filter, such as :queue")
 
-    bodies = for where <- conditions(opts, default_states), do: Map.put(fields, :where, where)
+    {where, states} = conditions(opts, default_states)
+    post = &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client)
+    body = &Map.put(fields, :where, Map.put(where, &1, &2))
+    in_order = &send_each(for(state <- &1, state in states, do: body.(:state, state)), post, @nothing)
 
-    send_each(bodies, &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client), %{
-      done: 0,
-      refused: 0,
-      reason: nil
-    })
+    if match?([_], states) or is_map_key(fields, :dry) do
+      in_order.(@states)
+    else
+      first = body.(:states, states)
+      response = post.(first)
+      if rejects_states?(response), do: fall_back(action, in_order), else: continue(response, [first], post, @nothing)
+    end
+  end
+
+  # Returns whether the cluster is below feature level 8, and so accepts only one state at a time.
+  defp rejects_states?({:error, %{reason: :invalid} = error}),
+    do: error.field == "states" or String.starts_with?(error.message, "states: no such key")
+
+  defp rejects_states?(_), do: false
+
+  defp fall_back(:retry, in_order), do: in_order.(@states)
+
+  # The repeats find the jobs that have moved to a state that was already scanned.
+  defp fall_back(_, in_order) do
+    with {:ok, first} <- in_order.(@cancel_order),
+         {:ok, repeats} <- in_order.(@waiting),
+         do: {:ok, %{first | done: first.done + repeats.done}}
   end
 
   defp send_each([], _, total), do: {:ok, total}
+  defp send_each(bodies, post, total), do: continue(post.(hd(bodies)), bodies, post, total)
 
-  defp send_each([body | bodies], post, total) do
-    case post.(body) do
+  # Adds the first body's response to the total, and sends the remaining requests.
+  defp continue(response, [body | bodies], post, total) do
+    case response do
       {:ok, part} ->
         refused = total.refused + (part["refused"] || 0)
         reason = if refused > 0, do: total.reason || part["detail"]

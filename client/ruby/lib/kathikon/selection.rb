@@ -17,7 +17,9 @@ module Kathikon
     include Enumerable
 
     FINAL = %w[completed discarded cancelled].freeze
-    private_constant :FINAL
+    # Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
+    CANCEL_ORDER = (%w[scheduled available retryable executing] + FINAL).freeze
+    private_constant :FINAL, :CANCEL_ORDER
     # The order in which jobs advance, so that a scan follows them. Internal to the package.
     STATES = [*WAITING, "executing", *FINAL].freeze
 
@@ -49,13 +51,7 @@ module Kathikon
     def count(*item) = block_given? || !item.empty? ? super : run(:cancel, @states || STATES, dry: true).done
 
     # Cancels the waiting jobs, and asks the running jobs to stop.
-    def cancel_all(&block)
-      states = @states || [*WAITING, "executing"]
-      total = run(:cancel, states, request: true, &block)
-      # A running job that failed or snoozed meanwhile is back in a state that was already scanned.
-      total.done += run(:cancel, states & WAITING, request: true).done if states.include?("executing")
-      total
-    end
+    def cancel_all(&block) = run(:cancel, @states || [*WAITING, "executing"], request: true, &block)
 
     # Retries the discarded jobs, or the jobs in the selected states.
     def retry_all(&block) = run(:retry, @states || ["discarded"], &block)
@@ -93,16 +89,40 @@ module Kathikon
     def run(action, states, **fields)
       raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
+      return run_each(action, states, fields) if states.one? || fields[:dry]
+      first = start_together(action, states, fields)
+      return finish(action, first, BulkResult.new(0, 0)) if first
+      return run_each(action, states, fields) if action == :retry
+      total = run_each(action, CANCEL_ORDER & states, fields)
+      # The repeats find the jobs that have moved to a state that was already scanned.
+      total.done += run_each(action, WAITING & states, fields).done
+      total
+    end
+
+    # Returns the first response, or nil if the cluster is below feature level 8, and so accepts only one state at a time.
+    def start_together(action, states, fields)
+      post(action, where: { **@where, states: states }, **fields)
+    rescue Invalid => e
+      raise unless e.field == "states" || e.message.start_with?("states: no such key")
+    end
+
+    def run_each(action, states, fields)
       states.each_with_object(BulkResult.new(0, 0)) do |state, total|
-        body = { where: { **@where, state: state }, **fields }
-        while body
-          part = request("POST", "/v1/jobs/#{action}", body)
-          total.done += part["done"].to_i
-          total.refused += part["refused"].to_i
-          total.reason ||= part["detail"] if total.refused.positive?
-          body = part["more"] && { next: part["next"] }
-        end
+        finish(action, post(action, where: { **@where, state: state }, **fields), total)
       end
     end
+
+    # Adds a response and its continuations to the total, and returns the total.
+    def finish(action, part, total)
+      while part
+        total.done += part["done"].to_i
+        total.refused += part["refused"].to_i
+        total.reason ||= part["detail"] if total.refused.positive?
+        part = part["more"] && post(action, next: part["next"])
+      end
+      total
+    end
+
+    def post(action, body) = request("POST", "/v1/jobs/#{action}", body)
   end
 end

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import {Client, JobFailed} from "kathikon";
-import {node} from "kathikon/testing";
+import {node, recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 
 async function mistypedTaskFailsWithoutTheDeployWait() {
@@ -14,4 +14,15 @@ async function mistypedTaskFailsWithoutTheDeployWait() {
   await server.stop();
 }
 
-mistypedTaskFailsWithoutTheDeployWait().then(() => console.log("all passed"));
+async function bulkActionIsRecordedOncePerState(jobs) {
+  await new Client().jobs({tag: "a"}).cancelAll();
+  await new Client().jobs({tag: "a", states: ["available", "retryable"]}).cancelAll();
+  await new Client().jobs({tag: "a", states: ["executing", "available"]}).deleteAll();
+  const cancels = "scheduled retryable available executing scheduled retryable available retryable available".split(" ");
+  assert.deepEqual(jobs.calls, [
+    ...cancels.map((state) => ({method: "POST", path: "/v1/jobs/cancel", body: {where: {tag: "a", state}, request: true}})),
+    ...["available", "executing"].map((state) => ({method: "POST", path: "/v1/jobs/delete", body: {where: {tag: "a", state}}})),
+  ]);
+}
+
+recorded(bulkActionIsRecordedOncePerState).then(mistypedTaskFailsWithoutTheDeployWait).then(() => console.log("all passed"));

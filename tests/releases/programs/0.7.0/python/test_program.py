@@ -22,6 +22,16 @@ class FirstDay(unittest.IsolatedAsyncioTestCase):
             await jobs.run_async(twice=True)
         self.assertEqual(runs, [(7, attempt, asyncio.get_running_loop()) for attempt in (1, 2)])
 
+    def test_a_bulk_action_is_recorded_once_per_state(self) -> None:
+        with recorded() as jobs:
+            Client().jobs(tag="a").cancel_all()
+            Client().jobs(tag="a", states=["available", "retryable"]).cancel_all()
+            Client().jobs(tag="a", states=["executing", "available"]).delete_all()
+        cancels = "scheduled retryable available executing scheduled retryable available retryable available".split()
+        self.assertEqual(jobs.calls, [
+            *(("POST", "/v1/jobs/cancel", {"where": {"tag": "a", "state": state}, "request": True}) for state in cancels),
+            *(("POST", "/v1/jobs/delete", {"where": {"tag": "a", "state": state}}) for state in ("available", "executing"))])
+
     async def test_async_calls_and_dictionaries(self) -> None:
         with node(timeout=600), Client() as client:
             first = note.job(1)
