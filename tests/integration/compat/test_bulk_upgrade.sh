@@ -42,7 +42,7 @@ quietly "$kathikon" enqueue --jsonl jobs.jsonl
 quietly "$kathikon" enqueue w --queue cli
 with_states='{"where": {"queue": "http", "states": ["scheduled", "available"]}}'
 cancel 1 "$with_states" 2>/dev/null && fail 'level 7 accepts states'
-expect_text step 'states: .*cluster upgrade'
+expect_text step 'states: this request needs a higher feature level'
 cancel 1 '{"where": {"queue": "http", "state": "scheduled"}}' || fail "$(cat step)"
 for node in 2 1 3; do continues $node; done
 expect_count http cancelled 4000

@@ -366,16 +366,17 @@ class Json(unittest.TestCase):
         self.assertFalse(self.sqs.finish(waiting, "ReceiveMessage").get("Messages"))
 
     def test_a_purge_and_a_delete_continue_after_their_client_disconnects(self):
-        self.create()
-        jobs = (json.dumps({"worker": "a", "queue": self.name}) + "\n").encode() * 5000
         for action, is_done in (("PurgeQueue", lambda: self.counts() == [0, 0, 0]),
                                 ("DeleteQueue", lambda: self.sqs.ListQueues(QueueNamePrefix=self.name) == {})):
+            self.name += action  # The purge of the previous queue may still be running.
+            self.create()
+            jobs = (json.dumps({"worker": "a", "queue": self.name}) + "\n").encode() * 5000
             with urllib.request.urlopen(urllib.request.Request(ENDPOINT + "/v1/jobs", jobs, {"Content-Type": "application/x-ndjson"})) as sent:
                 sent.read()
             self.assertEqual(self.counts(), [5000, 0, 0])
-            started = len(audit_lines("queue_purge"))
+            started = len(audit_lines(self.name))
             connection = self.sqs.start(*self.sqs.prepare(action, {"QueueUrl": self.url}))
-            eventually(lambda started=started: len(audit_lines("queue_purge")) > started, pause_s=0.001)
+            eventually(lambda started=started: len(audit_lines(self.name)) > started, pause_s=0.001)
             connection.close()
             eventually(is_done)
 
