@@ -2,6 +2,7 @@ package kathikon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -74,6 +75,9 @@ func (c *Client) startSpan(r *Running) (context.Context, func(error)) {
 		ctx = r.ctx
 	}
 	return ctx, func(err error) {
+		if r.timedOut.Load() && (err == nil || IsSnooze(err)) {
+			err = errors.New("time limit")
+		}
 		if end != nil {
 			c.callTracing("end", func() { end(spanError(err)) })
 		}

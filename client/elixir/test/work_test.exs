@@ -133,6 +133,8 @@ defmodule WorkTest do
   test "what a handler raises, throws or is killed by is the job's error" do
     for {function, reason} <- [
           {fn _ -> raise "no paper" end, ~r/\A\*\* \(RuntimeError\) no paper\n.*work_test.exs:\d+/s},
+          {fn _ -> exit({{:badarith, [{Shop, :tax, 1, []}]}, {GenServer, :call, [Shop, :tax]}}) end,
+           ~r/\A\*\* \(exit\) exited in: GenServer.call\(Shop, :tax\) \*\* \(ArithmeticError\)/},
           {fn _ -> throw(:ball) end, ~r/\A\*\* \(throw\) :ball/},
           {fn _ -> Process.exit(self(), :kill) end, ~r/\Aits process ended: killed/},
           {fn _ -> spawn_link(fn -> exit(:linked) end) && Process.sleep(:infinity) end,

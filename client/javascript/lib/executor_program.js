@@ -71,6 +71,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       const inner = (one) => (seen.has(one) || seen.size > 32 ? undefined : describe(one, seen));
       for (const key of ["afterMs", "delayMs", "code"]) if (key in Object(error) && typeof error[key] !== "function") copy[key] = error[key];
       if (cause !== undefined) copy.cause = inner(cause);
+      if (name === "SuppressedError") copy.error = inner(error.error);
       if (Array.isArray(errors)) copy.errors = errors.slice(0, 32).map(inner);
       return structuredClone(copy);
     } catch {

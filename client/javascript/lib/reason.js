@@ -20,6 +20,18 @@ function headOf(error) {
   return `Error: ${typeof error === "object" ? inspect(error, {depth: 1, breakLength: Infinity}) : String(error)}`;
 }
 
+// Returns headOf(error). The message of an AggregateError or a SuppressedError does not say what failed, so the first line
+// also names the first error inside.
+function headWithMember(error) {
+  let member = error;
+  for (let depth = 0; member && depth < innerMax; depth++) {
+    if (member.name === "AggregateError" && Array.isArray(member.errors)) member = member.errors[0];
+    else if (member.name === "SuppressedError") member = member.error;
+  }
+  if (!member || member === error) return headOf(error);
+  return headOf(error).replace(/(: )?$/m, () => `: ${cut(headOf(member), innerBytes).split("\n")[0]}`);
+}
+
 const framesOf = (error) => String((error && error.stack) || "").split("\n").filter((line) => /^\s+at /.test(line) && !ownFrame.test(line));
 
 // Yields a label and an error for each cause and each member of a group, depth first. Each error appears once.
@@ -54,7 +66,7 @@ export function withCauses(text, error) {
 // stack trace follows, innermost frame first, and then the causes.
 export function reasonOf(error) {
   try {
-    return withCauses([headOf(error), ...framesOf(error)].join("\n"), error);
+    return withCauses([headWithMember(error), ...framesOf(error)].join("\n"), error);
   } catch {
     return "Error: the handler threw a value that cannot be formatted";
   }

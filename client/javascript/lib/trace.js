@@ -38,7 +38,7 @@ function endSpan(span, error) {
   span.end();
 }
 
-// Runs an attempt in a new span. If the callback's result has an `error`, records it in the span. An exception from
+// Runs an attempt in a new span. If the callback's result has a `failure`, records it in the span. An exception from
 // the tracer goes to `onError` and does not change the attempt's outcome.
 export function traced(job, trace, does, onError) {
   const {trace: provider, propagation} = providers();
@@ -57,7 +57,7 @@ export function traced(job, trace, does, onError) {
     };
     provider.getTracer("kathikon").startActiveSpan(job.worker, {kind: consumerKind, attributes}, sender, (span) => {
       running = does().then((end) => {
-        safely(() => endSpan(span, end.error), onError);
+        safely(() => endSpan(span, end.failure), onError);
         return end;
       });
     });

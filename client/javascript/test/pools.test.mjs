@@ -44,14 +44,15 @@ test("a task's client uses the test node instead of its own cluster", async (t) 
   assert.equal((await new Client().get(id)).worker, "charge");
 });
 
-test("onDiscard runs after the watchdog has failed a job that blocked the event loop", async (t) => {
+test("the error hooks run after the watchdog has failed a job that blocked the event loop", async (t) => {
   const blocks = defineJob("blocks", {queue: "blocks", maxAttempts: 1});
   const errors = [];
   const handler = (args, {id}) => runProgram(`await new Client().result("${id}").catch(() => undefined);`);
   const worker = workerOf(t).handle(blocks, handler, {timeLimitMs: 1, onDiscard: (job, {message}) => errors.push(message)}).start();
+  worker.on("failed", (job, {name}) => errors.push(name));
   await assert.rejects((await blocks.enqueue()).result(soon), /time limit/);
   await worker.end();
-  assert.deepEqual(errors, ["time limit"]);
+  assert.deepEqual(errors, ["Stopped", "time limit"]);
 });
 
 test("a slow onDiscard delays the shutdown but not the next job", async (t) => {

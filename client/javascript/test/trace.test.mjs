@@ -46,7 +46,7 @@ test("an attempt is a span, child of its sender's, and has its error", async () 
   const said = [];
   const words = ["setAttribute", "recordException", "setStatus", "end"].map((word) => [word, (about) => said.push([word, about && (about.message || about)])]);
   globalThis.newSpan = (name, parent, {attributes}) => said.push([name, parent, attributes["messaging.operation.name"]]) && Object.fromEntries(words);
-  await traced({worker: "mail.send"}, "00-a-b-01 x=1", async () => ({error: new Error("no such user")}));
+  await traced({worker: "mail.send"}, "00-a-b-01 x=1", async () => ({failure: new Error("no such user")}));
   assert.deepEqual(said, [
     ["mail.send", {traceparent: "00-a-b-01", tracestate: "x=1"}, "process"],
     ["setAttribute", "error.type"],

@@ -6,8 +6,11 @@ import traceback
 from collections import deque
 from collections.abc import Iterator
 
+from .errors import Discard, Retry, Snooze, Stopped
+
 REASON_BYTES = 4096  # the cluster's limit on a failure reason
 ERRORS_MAX = 8  # exceptions in one reason
+MEMBER_BYTES = 256  # of a group's member in the first line
 PACKAGE_DIRECTORY = os.path.dirname(__file__) + os.sep
 
 
@@ -20,7 +23,7 @@ def reason_of(error: BaseException, message: str | None = None) -> str:
     """
     try:
         related, omitted = _related(error)
-        sections = [_section(headline(error), error) if message is None else [message, *_notes(error)]]
+        sections = [_section(_with_member(error), error) if message is None else [message, *_notes(error)]]
         sections += [_section(f"{label}: {headline(other)}", other) for label, other in related]
         if omitted:
             sections.append(["More exceptions were omitted."])
@@ -62,6 +65,23 @@ def chain(error: BaseException | None) -> Iterator[BaseException]:
             yield error
             waiting += [error.__cause__, error.__context__]
             waiting += error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+
+
+def _with_member(error: BaseException) -> str:
+    """Return the headline. A group's first line also names its first unexpected exception, because a TaskGroup's message does not."""
+    member = next(_unexpected(error), error)
+    first, newline, rest = headline(error).partition("\n")
+    if member is not error:
+        first += f": {cut(headline(member), MEMBER_BYTES).splitlines()[0]}"
+    return first + newline + rest
+
+
+def _unexpected(error: BaseException) -> Iterator[BaseException]:
+    if isinstance(error, BaseExceptionGroup):
+        for member in error.exceptions:
+            yield from _unexpected(member)
+    elif not isinstance(error, (Discard, Retry, Snooze, Stopped)):
+        yield error
 
 
 def _related(error: BaseException) -> tuple[list[tuple[str, BaseException]], bool]:

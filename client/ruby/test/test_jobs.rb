@@ -131,6 +131,8 @@ class JobsTest < Minitest::Test
       raise "import failed #{"x" * 9000}"
     end.last[:reason]
     assert_match(/\ARuntimeError: import failed x+\ncaused by ArgumentError: .*seven.*\n  .*test_jobs.rb/, reason)
+    remote = perform { raise Ractor::RemoteError, "thrown.", cause: IOError.new("disk") }
+    assert_match(/\ARactor::RemoteError: thrown. IOError: disk\n/, remote.last[:reason])
     assert_match(/\Ano\ncaused by IOError: disk/, perform { raise Kathikon::Discard.new("no"), cause: IOError.new("disk") }.last[:reason])
   end
 

@@ -74,8 +74,8 @@ prepare() { # NAME
   start_node "$1-node" --data node --election_timeout 100
   export KATHIKON_HTTP=${node_http[$1-node]} PATH=$HOME/tutorial/venv/bin:$PATH
   if [ "$1" = recipes ]; then provide_recipes || return 1; fi
-  # Debian's package replaces this page's `pip install cryptography`.
-  if [ "$1" = security ]; then export PYTHONPATH=/usr/lib/python3/dist-packages; fi
+  # Debian's packages replace `pip install cryptography` and `pip install sentry-sdk`.
+  if [ "$1" = security ] || [ "$1" = hooks ]; then export PYTHONPATH=/usr/lib/python3/dist-packages; fi
 }
 
 run_page() { # PAGE NAME

@@ -273,6 +273,11 @@ class Run:
                 return f"the worker's output lacks {text!r}"
         if "log_once" in self.row and (count := (self.folder / "log").read_bytes().count(self.row["log_once"].encode())) != 1:
             return f"the worker's output has {self.row['log_once']!r} {count} times"
+
+        async def has_counts():  # a handler can outlive its job's outcome
+            return all((self.folder / "log").read_bytes().count(text.encode()) >= least for text, least in self.row.get("log_counts", {}).items())
+
+        await within(PATIENCE, has_counts)
         for text, wanted in self.row.get("log_counts", {}).items():
             if (count := (self.folder / "log").read_bytes().count(text.encode())) != wanted:
                 return f"the worker's output has {text!r} {count} times"

@@ -14,12 +14,21 @@ defmodule Kathikon.Reason do
   @spec caught(:error | :exit | :throw, term(), Exception.stacktrace()) :: String.t()
   def caught(kind, error, stacktrace) do
     banner = Exception.format_banner(kind, error, stacktrace)
+    banner = if kind == :exit, do: with_exception(banner), else: banner
     with_causes(banner, error) <> "\n" <> Exception.format_stacktrace(stacktrace)
   end
 
   # Describes the exit reason of a process that was killed.
   @spec exited(term()) :: String.t()
-  def exited(reason), do: "its process ended: " <> Exception.format_exit(reason)
+  def exited(reason), do: "its process ended: " <> with_exception(Exception.format_exit(reason))
+
+  # Appends the exception of a crashed process to the first line, because Elixir names it only on a later line.
+  defp with_exception(text) do
+    case Regex.run(~r/an exception was raised:\n +(\*\* [^\n]*)/, text) do
+      [_, banner] -> String.replace(text, "\n", " #{JSON.valid(banner, @cause_bytes)}\n", global: false)
+      nil -> text
+    end
+  end
 
   # Describes the reason that a handler returned.
   @spec returned(term()) :: String.t()

@@ -1,11 +1,11 @@
 # The conformance handlers for the Elixir package, with one module per task.
-limits = %{hang: 1, "doomed-late": 1, limited: String.to_integer(System.fetch_env!("LONG"))}
+limits = %{hang: 1, "doomed-late": 1, "late-limited": 1, limited: String.to_integer(System.fetch_env!("LONG"))}
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json too-large fill grow fan-out checkpoint steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
-           step-loop step-handled step-wrapped refund again)a
+           step-loop step-handled step-wrapped refund again late-limited child-error)a
 
 for name <- names do
   defmodule name do
@@ -36,6 +36,21 @@ defmodule Tracker do
     defmodule :telemetry do
       def list_handlers(_), do: [%{id: :errors}]
       def execute([_, _, event], _, about), do: event == :stop and IO.puts("tracked: #{inspect(about.job.args)}")
+    end
+  end
+end
+
+defmodule Tracer do
+  # Imitates OpenTelemetry.
+  def install do
+    defmodule(:opentelemetry, do: def(get_tracer(_), do: nil))
+    defmodule(:otel_ctx, do: def(new, do: nil))
+    defmodule(:otel_propagator_text_map, do: def(extract_to(_, _, _), do: nil))
+    defmodule(:otel_span, do: def(set_attribute(_, name, _), do: IO.puts("span has #{name}")))
+
+    defmodule :otel_tracer do
+      def start_span(_, _, _, _), do: nil
+      def set_current_span(_, _), do: nil
     end
   end
 end
@@ -106,7 +121,8 @@ defmodule Handlers do
   def perform(:cross), do: with({:ok, _} <- Kathikon.insert(:second, %{}), do: :ok)
   def perform(:doomed), do: raise("boom")
   def perform(:"doomed-now"), do: {:discard, "boom"}
-  def perform(:"doomed-late"), do: perform(:wait)
+  def perform(name) when name in [:"doomed-late", :"late-limited"], do: perform(:wait)
+  def perform(:"child-error"), do: Task.await(Task.async(Map, :fetch!, [%{}, "no price"]), :infinity)
   def perform(:odd), do: {:discard, "no picture: caf" <> <<0xE9>>}
   def perform(:hang), do: Process.sleep(:infinity)
   # nothing that is written in Elixir can hold the interpreter
@@ -199,6 +215,7 @@ defmodule Handlers do
 
     options = Keyword.merge(options, queue_options(System.get_env("QUEUES"), System.fetch_env!("QUEUE")))
     if System.get_env("TRACKER"), do: :logger.add_handler(:tracker, Tracker, %{level: :error})
+    if System.get_env("TRACER"), do: Tracer.install()
     if System.get_env("ERROR_HOOK"), do: Tracker.attach_hook()
     if System.get_env("EMBEDDED"), do: embedded(options), else: Kathikon.run(options)
   end

@@ -142,12 +142,24 @@ func handleSecond(worker *kathikon.Worker, client *kathikon.Client, queue string
 		func(ctx context.Context, _ none) (any, error) { return second.Enqueue(ctx, none{}) })
 }
 
+func startSpan(ctx context.Context, _ kathikon.Span) (context.Context, func(error, string)) {
+	return ctx, func(err error, errorType string) {
+		if err != nil && errorType != "" {
+			fmt.Println("span has error.type")
+		}
+	}
+}
+
 func main() {
-	client, err := kathikon.NewClient(kathikon.Config{})
+	config, hook := kathikon.Config{}, around
+	if os.Getenv("TRACER") != "" {
+		config.Tracing, hook = &kathikon.Tracing{Start: startSpan}, nil // a hook turns a late return into an error
+	}
+	client, err := kathikon.NewClient(config)
 	if err != nil {
 		panic(err)
 	}
-	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: number("CONCURRENCY"), Grace: seconds("GRACE"), Around: around})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: number("CONCURRENCY"), Grace: seconds("GRACE"), Around: hook})
 	if os.Getenv("PREFETCH") != "" {
 		worker.Prefetch = number("PREFETCH")
 	}
@@ -317,6 +329,10 @@ func main() {
 		}
 		return nil, nil
 	})
+	handle("late-limited", func(ctx context.Context, _ none) (any, error) {
+		<-ctx.Done()
+		return nil, nil
+	}, kathikon.Manner{TimeLimit: time.Second})
 	handle("caused", returns(nil, &invoiceError{"no invoice", errors.New("disk is full")}))
 	program := `echo $$ >"$STARTED"; exec sleep 600`
 	handle("program", runs(program))
