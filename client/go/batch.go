@@ -46,7 +46,8 @@ type NewBatch struct {
 	Outer    string  `json:"outer,omitempty"`     // id of the parent batch
 	// Key makes the batch idempotent: a second call with the same key continues the same batch. In a
 	// handler, use Current(ctx).ID. Members without their own Key or ID get an id from their
-	// position, so add them in the same order each time, from one goroutine.
+	// position, so add them in the same order each time, from one goroutine. Start from the
+	// beginning, without steps or checkpoints, and stop early only by returning an error.
 	Key string `json:"-"`
 	// Duplicates selects what happens if another job holds a member's unique key, so that the batch
 	// will not wait for that work: "warn" (default) logs a warning, and "error" returns ErrConflict.

@@ -16,7 +16,7 @@ type WorkerConfig struct {
 	Grace       time.Duration // time for running jobs at shutdown; default 8 s (`docker stop` allows 10 s)
 	Name        string        // name shown to operators; default: the program's name
 	Log         Logger        // default slog.Default(), or package log before Go 1.21
-	// Around is middleware that wraps each job, for example in a transaction or a trace span. It
+	// Around is middleware that wraps each job, for example in a logging context or a span. It
 	// must call do. The job fails if either Around or do returns an error, so a failed commit fails
 	// the job. If the handler succeeds after its attempt has ended, do returns [context.Canceled].
 	// If Around calls do again, the last call decides the outcome.

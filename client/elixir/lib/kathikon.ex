@@ -198,6 +198,7 @@ defmodule Kathikon do
     * A member or nested batch without a key or id gets a key from its position. So `fill` must
       insert the same jobs in the same order, from its own process or a `Task`. The member's id
       changes, so use the job that `insert/2` returns.
+    * `fill` must start from the beginning, without steps or checkpoints, and stop early only by raising.
     * If `fill` fails, the batch stays open for the next attempt.
     * If the batch is already closed, inserts send nothing and report `:exists`. If it was
       cancelled, this function returns an error with the reason `:conflict`.
@@ -324,7 +325,7 @@ defmodule Kathikon do
   @doc """
   Runs a step of `perform/1`, unless an earlier attempt has finished the step with this name.
 
-      with {:ok, receipt} <- Kathikon.step(job, "charge", fn -> Bank.charge(job.args) end),
+      with {:ok, receipt} <- Kathikon.step(job, "charge", fn -> Bank.charge(job.args, idempotency_key: job.id) end),
            do: Kathikon.step(job, "mail", fn -> Mailer.send_receipt(receipt) end)
 
   If the function returns `{:ok, value}`, `:ok` or a plain value, the value is saved in the job's
@@ -358,6 +359,8 @@ defmodule Kathikon do
   Saves a JSON value of up to 32 KiB as the running job's checkpoint, which replaces the results of
   its steps. `nil` clears the checkpoint. Raises `Kathikon.Error` if the request fails, and stops the
   handler if the worker has lost the job. If a test calls `perform/1` directly, nothing is saved.
+
+  A rollback does not undo the save, so commit first.
   """
   @spec save_checkpoint(Job.t(), term()) :: :ok
   def save_checkpoint(%Job{} = job, value), do: Checkpoint.save(job, value)

@@ -345,6 +345,8 @@ export interface BatchOptions {
    * A member without its own `key` or `id` gets a key from its position, so add the same jobs in the same order every
    * time. That key also replaces the random id from newJob(). If the batch is already closed, its methods send no jobs
    * and report `exists`. If the batch was cancelled, opening it rejects with Conflict.
+   *
+   * Fill the batch from the beginning, without steps or checkpoints, and stop early only by throwing.
    */
   key?: string;
   /** The id of the parent batch. A handler can pass `job.batch`, even after that batch was closed. */

@@ -21,7 +21,7 @@ examples=$root/client/examples
 tutorial=docs/getting-started.md
 
 check_block_kinds() { # PAGE
-  local kinds='sh run|python [a-z_]+[.]py|c [a-z_]+[.]c|text output|mermaid'
+  local kinds='sh run|python [a-z_/]+[.]py|c [a-z_]+[.]c|text output|mermaid'
   [ "$1" != "$tutorial" ] || kinds+='|sh install|sh sandbox|text input'
   awk -v kinds="$kinds" '/^ *```/ && (inside = !inside) && $0 !~ "^```(" kinds ")$" {
     printf "%s:%d: no test runs this block: %s\n", FILENAME, FNR, $0
@@ -98,13 +98,13 @@ run_page() { # PAGE NAME
   fi
 }
 
-# Another test runs the files of this page, because they need web frameworks or Redis.
-check_tested_elsewhere() { # PAGE TEST
-  local file
-  contains "$2" "$1" || fail "$2 does not read $1"
+# Other tests run the files of this page, because they need web frameworks or Redis.
+check_tested_elsewhere() { # PAGE TEST...
+  local file test
+  for test in "${@:2}"; do contains "$test" "$1" || fail "$test does not read $1"; done
   ! grep -q '^```sh' "$1" || fail "$2 does not run the commands of $1"
   while read -r _ file; do
-    contains "$2" "${file%.*}" || fail "$2 does not run $file of $1"
+    grep -qF "${file%.*}" "${@:2}" || fail "no test runs $file of $1"
   done < <(grep -E '^```[a-z]+ ' "$1")
 }
 
@@ -117,7 +117,7 @@ for page; do
   case $name in outbox | spool | rails | nestjs | sqs | push | development | typed-tasks) continue ;; esac
   check_block_kinds "$page" || fail "$page has an untested block"
   if [ "$name" = django ]; then
-    check_tested_elsewhere "$page" tests/integration/clients/test_client_python.sh
+    check_tested_elsewhere "$page" tests/integration/clients/test_client_python.sh tests/integration/docs/test_applications.sh
   elif [ "$name" = migrating ]; then
     check_tested_elsewhere "$page" tests/integration/docs/test_migrating.sh
   else

@@ -9,6 +9,7 @@ client = Client()
 
 
 @task("charge", backoff=[0])
+@transaction.atomic
 def charge(number):
     """Returns a model, which is not JSON. The first attempt for a flaky customer fails after it has written a row."""
     payment = Payment.objects.create(order_id=number)
