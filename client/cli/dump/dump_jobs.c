@@ -367,8 +367,7 @@ static enum kth_status check_permission(struct kth_client *client)
     struct kth_job_list *list = NULL;
     enum kth_status status = kth_list(client, "-", KTH_JOB_AVAILABLE, 1, NULL, &list);
     kth_job_list_free(list);
-    if (status != KTH_ERR_REFUSED) return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
-    return client_fail(client, status, "a dump requires the inspect permission on all queues");
+    return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
 }
 
 enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
@@ -390,6 +389,10 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     kth_event_list_free(list);
     status = kth_stats(cli->client, &stats);
     if (status == KTH_OK) status = check_permission(cli->client);
+    if (status == KTH_ERR_REFUSED) {
+        return client_fail(cli->client, status,
+                           "a dump requires the inspect permission on all queues");
+    }
     if (status != KTH_OK) return status;
     dump->source =
         (struct dump_source){.cluster_id = pin_get(cli->client), .wall_ms = stats.wall_ms};

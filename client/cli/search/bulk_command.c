@@ -93,6 +93,10 @@ static int confirm_and_run(const struct cli *cli, struct bulk_action *action)
         cli_message("some jobs were not %s, starting with %s: %s", done, id, action->reason);
         return CLI_REFUSED;
     }
+    if (handled < action->matched && action->forbidden[0] != '\0') {
+        cli_message("some jobs were not %s, because a permission is missing", done);
+        return cli_given(cli, "queue") ? CLI_REFUSED : CLI_OK;
+    }
     if (handled < action->matched) {
         cli_message("%" PRIu64 " of the counted jobs had changed in the meantime%s",
                     action->matched - handled,
@@ -118,6 +122,7 @@ int bulk_command_run(struct cli *cli, enum bulk_verb verb, const char *to)
     action.keeps_attempts = verb == BULK_RETRY && cli_given(cli, "keep-attempts");
     if (to != NULL) action.to = slice_text(to);
     enum kth_status status = bulk_action_count(&action);
+    (void)bulk_action_report_permission(&action, status);
     if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
     if (action.matched > 1 && !cli->yes && cli_given(cli, "text")) {
         cli_message("--text matches any part of a field, so 7 also matches 70; to see the jobs, "

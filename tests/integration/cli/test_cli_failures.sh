@@ -111,6 +111,28 @@ for permissions in 'monitor:*' 'operate:*' 'inspect:*' 'inspect,enqueue:* manage
 done
 as_team manage:pay-dead 1 "may not enqueue to queue 'pay'" queues redrive pay-dead
 as_team 'manage:pay-dead enqueue:pay' 0 '1 moved' queues redrive pay-dead
+as_team inspect:pay 1 'the inspect permission on all queues' cluster dump
 as_team 'operate:*' 0 '--to pay,' rerun "$job"
 as_team 'operate,enqueue:*' 1 'inspect permission' rerun "$job" --queue pay
 passed 'the suggestions of status find the jobs, or name the missing permission'
+
+quietly kathikon enqueue shared --queue rows --group g
+quietly kathikon enqueue shared --queue mail
+for command in 'cancel --queue rows' 'retry --queue rows' 'group cancel rows g'; do
+  read -ra words <<<"$command"
+  for permissions in 'inspect:* manage:mail' 'monitor:*'; do
+    as_team "$permissions" 1 "the operate or manage permission on 'rows'" "${words[@]}"
+    lacks meantime
+  done
+done
+for command in 'delete --queue rows' 'move --queue rows --to mail' 'group move rows g mail'; do
+  read -ra words <<<"$command"
+  as_team 'operate:* manage,enqueue:mail' 1 "the manage permission on 'rows'" "${words[@]}"
+done
+as_team 'inspect:* manage:mail' 0 "permission on 'rows'" cancel --queue rows --dry-run
+as_team 'inspect:* manage:mail' 0 '0 cancelled' group cancel rows empty
+as_team 'inspect:* manage:mail' 0 "permission on 'rows'" cancel --task shared
+expect_text out '1 cancelled'
+as_team 'operate:r*' 0 '1 cancelled' group cancel rows g
+lacks permission
+passed 'a bulk action names the missing permission, and fails if the command names that queue'
