@@ -5,7 +5,7 @@
  *
  *                  HTTP                LINE                    DUMP
  *   args           verbatim JSON       verbatim JSON           a string or {"base64": ...}
- *   meta           verbatim JSON       a string                a string or {"base64": ...}
+ *   meta           verbatim JSON       a string or other JSON  a string or {"base64": ...}
  *   unique_until   a name or a span    a name or a span        a number, with unique_ms
  *   if_failed      a name              a name                  a number
  *   the zero id    an error            the same as no id       an error

@@ -129,12 +129,14 @@ static void read_payload(struct fields *fields, enum key key, enum job_format fo
     static const char *const base64[] = {"base64"};
     struct slice *values = &fields->values[key];
     struct error ignored;
-    bool is_string = format == JOB_FORMAT_DUMP || (is_line(format) && key == META);
-    if (is_line(format) && key == META && !field_is_given(fields, META_BASE64)) values[2].size = 0;
+    bool is_line_meta = is_line(format) && key == META;
+    bool is_string = format == JOB_FORMAT_DUMP ||
+                     (is_line_meta && values[0].size > 0 && json_type(values[0]) == JSON_TEXT);
+    if (is_line_meta && !field_is_given(fields, META_BASE64)) values[2].size = 0;
     if (is_string && values[0].size > 0 && values[1].size == 0 && values[2].size == 0) {
         if (json_type(values[0]) == JSON_TEXT) {
             values[1] = values[0];
-        } else if (format != JOB_FORMAT_DUMP || json_type(values[0]) != JSON_OBJECT ||
+        } else if (json_type(values[0]) != JSON_OBJECT ||
                    json_pick(values[0], base64, 1, &values[2], &ignored) != KTH_OK ||
                    values[2].size == 0) {
             reject(fields, key, "expected a string");

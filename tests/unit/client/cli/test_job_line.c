@@ -180,7 +180,6 @@ TEST(an_invalid_line_is_rejected_with_the_key_and_the_reason)
          "unique_until: expected \"start\", \"done\""},
         {"{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":0}",
          "unique_until: expected an integer from 1"},
-        {"{\"worker\":\"w\",\"meta\":{\"base64\":\"YQ==\"}}", "meta: expected a string"},
         {"{\"worker\":\"w\",\"meta_base64\":\"a\"}", "meta_base64: expected"},
         {"{\"worker\":\"w\",\"meta\":\"a\",\"meta_base64\":\"YQ==\"}",
          "only one of meta, meta_text and meta_base64"},

@@ -77,6 +77,19 @@ TEST(a_string_keeps_its_quotes_only_where_the_format_takes_verbatim_json)
                            "\"meta_text\":\"m\",\"args_text\":\"a\""));
 }
 
+TEST(lines_and_outbox_options_keep_any_other_json_value_as_meta)
+{
+    static const char *const members[] = {"\"meta\":{\"base64\": \"YQ==\"}", "\"meta\":[1]",
+                                          "\"meta\":1.50", "\"meta\":false", "\"meta\":null"};
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
+        char json[64];
+        (void)snprintf(json, sizeof json, "{\"worker\":\"w\",%s}", members[i]);
+        assert_non_null(strstr(convert(json, JOB_FORMAT_LINE, JOB_FORMAT_HTTP), members[i]));
+        (void)snprintf(json, sizeof json, "{%s}", members[i]);
+        assert_non_null(strstr(convert(json, JOB_FORMAT_OPTIONS, JOB_FORMAT_HTTP), members[i]));
+    }
+}
+
 TEST(a_duration_is_a_span_over_http_too)
 {
     assert_string_equal(convert("{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":\"10m\"}",
