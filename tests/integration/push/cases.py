@@ -18,6 +18,7 @@ from harness import ROOT, Cluster
 from push_rig import HANG_S, Request, Rig, api, reaches, secret, until
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+HANDLED = {"Kathikon-Handled": "true"}
 
 
 def error_of(job_id: str) -> str:
@@ -191,6 +192,25 @@ def test_a_catch_all_page_that_appears_later_completes_no_job(rig: Rig) -> None:
     assert [reaches(job, "completed")["result"] for job in jobs] == [7] * 10
 
 
+def test_require_handled_lets_no_catch_all_route_complete_a_job(rig: Rig) -> None:
+    def miss_the_first_delivery(request: Request) -> None:
+        is_first = [job["id"] for job in rig.seen].count(request.job["id"]) == 1
+        request.answer(*request.job["args"] if is_first else (200, "7", HANDLED))
+
+    rig.on_job = miss_the_first_delivery
+    jobs = [rig.enqueue(*page) for page in ((200, "{}", {"Content-Type": "application/json"}), (200, "<html>"), (200,), (204,))]
+    rig.work("--require-handled")
+    rig.logs("the ping got HTTP 204 without the header 'Kathikon-Handled: true'")
+    assert not rig.seen
+    rig.on_ping = lambda request: request.answer(204, "", HANDLED)
+    assert [reaches(job, "completed").get("result") for job in jobs] == [7] * 4
+    pings = rig.pings
+    reaches(rig.enqueue(200, "OK", HANDLED), "completed")
+    assert error_of(rig.enqueue(200, "no", {"Kathikon-Discard": "true"})) == "HTTP 200: no"
+    assert rig.pings == pings
+    assert error_of(rig.enqueue(500, "", HANDLED)) == "HTTP 500"
+
+
 def test_an_outage_and_a_wrong_secret_cost_no_attempts(rig: Rig) -> None:
     key = rig.key
     is_back = threading.Event()
@@ -294,6 +314,22 @@ def test_a_busy_connection_is_renewed_and_follows_dns(rig: Rig) -> None:
     rig.work_by_name("127.0.0.2")
     until(lambda: "127.0.0.3" in rig.addresses)
     assert 1 <= rig.addresses.count("127.0.0.2") <= 21 and rig.pings == 1
+
+
+def test_jobs_and_pings_use_the_last_address_while_the_resolver_fails(rig: Rig) -> None:
+    def run_on_a_new_connection() -> str:
+        reaches(rig.enqueue(), "completed")
+        return rig.addresses[-1]
+
+    rig.on_job = lambda request: request.drop() if len(rig.seen) % 2 else request.answer(204)
+    rig.on_ping = lambda request: request.answer(502 if rig.pings == 2 else 204)
+    rig.work_by_name("127.0.0.2")
+    rig.logs("the endpoint is up")
+    rig.write("hosts", "")
+    assert run_on_a_new_connection() == "127.0.0.2"
+    rig.logs("using the endpoint's last address")
+    rig.resolve("127.0.0.3")
+    until(lambda: run_on_a_new_connection() == "127.0.0.3")
 
 
 def test_a_dns_change_costs_no_attempt_and_loses_no_job(rig: Rig) -> None:
@@ -484,6 +520,7 @@ def test_invalid_settings_are_usage_errors(rig: Rig) -> None:
         f"--url {rig.url} --url-cert certs/worker.crt": "--url-key",
         f"--url {rig.url} --exec true": "--exec",
         f"--url {rig.url} --signal-early": "--exec",
+        "--exec true --require-handled": "--url",
         "--exec true --time-limit 1s": "--url",
     }.items():
         done = subprocess.run(["kathikon", "work", *flags.split()], capture_output=True, text=True, timeout=HANG_S)

@@ -164,7 +164,9 @@ class Rig:
     def work_by_name(self, address: str) -> None:
         """Starts a worker that finds the endpoint in a private hosts file, which resolve() changes."""
         self.resolve(address)
-        self.spawn("unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', str(self.directory / "hosts"), "kathikon",
+        self.write("nsswitch.conf", "hosts: files\n")
+        script = 'mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/nsswitch.conf" /etc/nsswitch.conf && exec "$@"'
+        self.spawn("unshare", "--mount", "sh", "-c", script, str(self.directory), "kathikon",
                    "work", f"--url=http://app.test:{self.port}/", "--insecure", "--queue", self.queue, "--secret-file", self.secret_file)
 
     def exit_code(self) -> int:

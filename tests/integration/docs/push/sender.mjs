@@ -22,5 +22,8 @@ for (const [name, status, body, headers = sign(body, [secret])] of [
   ["no signature", 401, ping, {}],
   ["an unknown task", 500, '{"worker":"unknown"}'],
 ]) {
-  test(name, async () => assert.equal((await fetch(url, {method: "POST", body, headers})).status, status));
+  test(name, async () => {
+    const response = await fetch(url, {method: "POST", body, headers});
+    assert.deepEqual([response.status, response.headers.has("Kathikon-Handled")], [status, status === 204]);
+  });
 }

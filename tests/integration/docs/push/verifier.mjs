@@ -8,7 +8,7 @@ const [port, secret] = argv.slice(2);
 createServer(async (request, response) => {
   try {
     const job = new Webhook(secret).verify(await buffer(request), request.headers);
-    response.writeHead(job.ping ? 204 : 200, {"Content-Type": "application/json"}).end(JSON.stringify(job.args));
+    response.writeHead(job.ping ? 204 : 200, {"Content-Type": "application/json", "Kathikon-Handled": "true"}).end(JSON.stringify(job.args));
   } catch (error) {
     console.log(error.message);
     response.writeHead(401).end();

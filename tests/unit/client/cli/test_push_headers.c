@@ -51,6 +51,15 @@ TEST(only_the_final_response_can_discard)
     assert_false(parse("Kathikon-Discard: false").discards);
 }
 
+TEST(only_the_final_response_can_confirm)
+{
+    struct push_response response = parse("kathikon-handled: True\r\n");
+    assert_true(response.is_handled);
+    push_response_header(&response, slice_text("HTTP/1.1 200 OK\r\n"), WALL_MS);
+    assert_false(response.is_handled);
+    assert_false(parse("Kathikon-Handled: false").is_handled);
+}
+
 TEST(only_a_valid_trace_becomes_a_header)
 {
     static const char *const traces[] = {
