@@ -8,6 +8,9 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/command/queue_settings.h"
 
+#define BACKOFF_BASE_MS_DEFAULT 5000u
+#define BACKOFF_CAP_MS_DEFAULT  86400000u
+
 /* Returns the delay in milliseconds before job @id may run again, after @attempts attempts (at
  * least 1). With default settings, this is 1000 * kth_backoff_seconds(attempts). The delay never
  * exceeds the cap. Jitter shortens the delay by an amount derived from a hash of @id and @attempts,

@@ -4,9 +4,11 @@
 
 #include "client/cli/output.h"
 #include "raft_fsm/base/limits.h"
+#include "rpc/client/os.h"
 #include "rpc/json/json_read.h"
 
 #define SQS_TEXT_WIDTH 2048u
+#define CONFLICTS_MAX  20u
 
 struct rule_flags rule_flags;
 
@@ -39,6 +41,66 @@ int rules_set(const struct cli *cli, uint32_t mask)
     }
     status = kth_queue_set_rules(cli->client, queue, mask, &rules);
     return status == KTH_OK ? CLI_OK : cli_failed(cli, queue, status);
+}
+
+int visibility_check(const struct cli *cli)
+{
+    if (rule_flags.visibility_ms % 1000 != 0) {
+        return cli_usage(cli, "--visibility-timeout: expected whole seconds, such as 90s or 1h");
+    }
+    if (sqs_is_queue_name(slice_text(cli->argv[0]))) return CLI_OK;
+    return cli_usage(cli,
+                     "--visibility-timeout needs an SQS queue name, which has 1 to %u letters, "
+                     "digits, hyphens and underscores, and may end in .fifo",
+                     SQS_NAME_MAX);
+}
+
+/* Stores the timeout. Returns KTH_ERR_CONFLICT if the attributes in @facts are outdated. */
+static enum kth_status visibility_store(const struct cli *cli, const struct queue_facts *facts)
+{
+    struct command_queue_attributes command = {.queue = slice_text(cli->argv[0]),
+                                               .parts = ATTRIBUTES_DATA,
+                                               .attributes.revision = facts->attributes.revision};
+    struct sqs_error err = {.code = SQS_OK};
+    struct sqs_queue queue;
+    struct call call;
+    if (!sqs_queue_init(&queue, command.queue, &facts->attributes, &err)) {
+        sqs_queue_release(&queue);
+        return client_fail(cli->client, KTH_ERR_NOMEM, "out of memory");
+    }
+    if (sqs_is_unused(facts)) sqs_set_behavior(&facts->queue.settings, &command);
+    queue.settings.values[SQS_VISIBILITY_S] = rule_flags.visibility_ms / 1000;
+    queue.modified_s = os_wall_ms() / 1000;
+    if (queue.created_s == 0) queue.created_s = queue.modified_s;
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    sqs_queue_encode_command(&queue, &command, &call.command);
+    sqs_queue_release(&queue);
+    return client_request_and_release(cli->client, &call);
+}
+
+int visibility_set(const struct cli *cli)
+{
+    enum kth_status status = KTH_ERR_CONFLICT;
+    for (unsigned i = 0; i < CONFLICTS_MAX && status == KTH_ERR_CONFLICT; i++) {
+        struct queue_facts facts = {.attributes.revision = 0};
+        struct call call;
+        status = queue_facts_get(cli->client, cli->argv[0], &call, &facts);
+        if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) status = visibility_store(cli, &facts);
+        call_release(&call);
+    }
+    return status == KTH_OK ? CLI_OK : cli_failed(cli, cli->argv[0], status);
+}
+
+void visibility_print(const char *name, const struct queue_attributes *rules)
+{
+    struct sqs_error ignored = {.code = SQS_OK};
+    struct sqs_queue queue;
+    if (sqs_queue_init(&queue, slice_text(name), rules, &ignored) &&
+        sqs_is_queue_name(queue.name)) {
+        (void)printf("%-16s%u s%s\n", "SQS visibility", queue.settings.values[SQS_VISIBILITY_S],
+                     rules->data.size == 0 ? " (default)" : "");
+    }
+    sqs_queue_release(&queue);
 }
 
 void rules_warn(const struct queue_attributes *rules, const struct kth_queue_settings *settings)

@@ -8,8 +8,8 @@ _Static_assert(KTH_RULE_DEAD_LETTER == ATTRIBUTES_DEAD_LETTER &&
 _Static_assert(sizeof(((struct kth_queue_rules *)0)->dead_letter_queue) > KTH_QUEUE_NAME_MAX,
                "the field must hold the longest name");
 
-enum kth_status queue_attributes_get(struct kth_client *client, const char *queue,
-                                     struct call *call_out, struct queue_attributes *attributes_out)
+enum kth_status queue_facts_get(struct kth_client *client, const char *queue, struct call *call_out,
+                                struct queue_facts *facts_out)
 {
     struct query_queue_facts query = {.limit = 0};
     struct queue_facts facts = {.attributes = {.revision = 0}};
@@ -23,8 +23,17 @@ enum kth_status queue_attributes_get(struct kth_client *client, const char *queu
         return client_fail_format(client, "a queue request");
     }
     if (status != KTH_OK && status != KTH_ERR_FORMAT) return status;
-    *attributes_out = facts.attributes;
+    *facts_out = facts;
     return KTH_OK;
+}
+
+enum kth_status queue_attributes_get(struct kth_client *client, const char *queue,
+                                     struct call *call_out, struct queue_attributes *attributes_out)
+{
+    struct queue_facts facts = {.attributes = {.revision = 0}};
+    enum kth_status status = queue_facts_get(client, queue, call_out, &facts);
+    if (status == KTH_OK) *attributes_out = facts.attributes;
+    return status;
 }
 
 enum kth_status queue_attributes_set(struct kth_client *client, const char *queue, uint8_t parts,

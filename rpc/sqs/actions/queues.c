@@ -1,8 +1,7 @@
 /* queues.c - The actions that create a queue, and read or change its attributes and tags. */
 #include "rpc/client/os.h"
 #include "rpc/sqs/actions/request.h"
-
-#define KEEP_FINISHED_MS (60u * 60 * 1000)
+#include "rpc/sqs/format/queue_command.h"
 
 /* ---- Reading ---- */
 
@@ -116,39 +115,6 @@ static void on_written(struct sqs_request *request)
     }
 }
 
-/* Gives a new queue the behavior of SQS: a message is visible again as soon as its timeout ends, and
- * can be received any number of times. Deleted and expired messages are not kept for long. The
- * rules that an operator has set in @old stay. */
-static void set_sqs_behavior(const struct kth_queue_settings *old,
-                             struct command_queue_attributes *command)
-{
-    const struct kth_queue_settings wanted = {
-        .backoff = KTH_BACKOFF_FIXED,
-        .backoff_base_ms = 1,
-        .backoff_cap_ms = 1,
-        .max_attempts = KTH_ATTEMPTS_MAX,
-        .completed_ms = KEEP_FINISHED_MS,
-        .cancelled_ms = KEEP_FINISHED_MS,
-    };
-    if ((old->backoff | old->backoff_base_ms | old->backoff_cap_ms) == 0) {
-        command->mask |= KTH_QUEUE_BACKOFF;
-    }
-    if (old->max_attempts == 0) command->mask |= KTH_QUEUE_MAX_ATTEMPTS;
-    if ((old->completed_ms | old->completed_count) == 0) command->mask |= KTH_QUEUE_COMPLETED;
-    if ((old->cancelled_ms | old->cancelled_count) == 0) command->mask |= KTH_QUEUE_CANCELLED;
-    queue_settings_copy(&command->settings, &wanted, command->mask);
-}
-
-/* Returns true if the queue has neither jobs nor SQS attributes. */
-static bool is_unused(const struct queue_facts *facts)
-{
-    uint64_t jobs = 0;
-    for (size_t state = 0; state < KTH_JOB_STATE_COUNT; state++) {
-        jobs += facts->queue.row.counts[state];
-    }
-    return jobs == 0 && facts->attributes.data.size == 0;
-}
-
 static void write_queue(struct sqs_request *request, const struct queue_facts *facts,
                         struct sqs_queue *queue)
 {
@@ -157,8 +123,8 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
                                                .attributes.revision = facts->attributes.revision};
     const struct slice target = slice_text(queue->dead_letter_queue);
     const struct kth_queue_settings *old = &facts->queue.settings;
-    if (is_unused(facts) && (change_of(request)->creates || queue_settings_are_default(old))) {
-        set_sqs_behavior(old, &command);
+    if (sqs_is_unused(facts) && (change_of(request)->creates || queue_settings_are_default(old))) {
+        sqs_set_behavior(old, &command);
     }
     if (change_of(request)->is_level_4) sqs_queue_lower(queue);
     /* Sending the rule takes a permission on its target, so an unchanged rule is left out. */
@@ -179,7 +145,7 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
 static bool is_created(const struct change *change, const struct queue_facts *facts)
 {
     return change->creates &&
-           (facts->attributes.data.size > 0 || (change->is_optional && !is_unused(facts)));
+           (facts->attributes.data.size > 0 || (change->is_optional && !sqs_is_unused(facts)));
 }
 
 static void on_read(struct sqs_request *request)

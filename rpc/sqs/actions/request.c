@@ -4,6 +4,7 @@
 
 #include "rpc/client/new_id.h"
 #include "rpc/client/os.h"
+#include "rpc/sqs/format/queue_command.h"
 
 #define DEFAULT_REGION "us-east-1"
 #define REGION_MAX     32u
@@ -58,17 +59,7 @@ void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
                      struct command_queue_attributes *command,
                      void (*then)(struct sqs_request *request))
 {
-    struct buffer data;
-    buffer_init(&data, 2 * SQS_REQUEST_BYTES_MAX);
-    sqs_queue_encode(queue, &data);
-    /* One byte too many is enough for the node to reject the command and name the limit. */
-    command->attributes.data =
-        slice_of(data.data, data.size > QUEUE_DATA_MAX ? QUEUE_DATA_MAX + 1 : data.size);
-    struct buffer *encoded = api_command(request->http);
-    (sqs_queue_needs_level_5(queue) ? command_encode_queue_data_2
-                                    : command_encode_queue_attributes)(encoded, command);
-    encoded->failed = encoded->failed || data.failed;
-    buffer_release(&data);
+    sqs_queue_encode_command(queue, command, api_command(request->http));
     sqs_call(request, then);
 }
 

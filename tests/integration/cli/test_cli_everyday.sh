@@ -59,6 +59,21 @@ KATHIKON_URL=http://${node_http[node]} on_terminal whoami
 contains screen KATHIKON_URL && fail 'the CLI warns although KATHIKON_NODES is set'
 passed 'a terminal gets notices about a new queue and about the default node'
 
+on_terminal 'queues set defaults --keep-cancelled 5'
+for text in 'rate            unlimited (default)' 'max attempts    20 (default)' 'backoff base    5000 ms (default)' \
+  '604800000 ms (default), 5 jobs' 'SQS visibility  30 s (default)'; do
+  expect_text screen "$text"
+done
+run 0 queues show defaults
+expect_text out 'max attempts    -'
+grep -E 'default\)|SQS' out && fail 'the piped output has changed'
+on_terminal 'queues set defaults --visibility-timeout 1h --max-attempts 7'
+expect_text screen 'SQS visibility  3600 s'
+expect_text screen 'max attempts    7'
+for timeout in 1500ms 13h; do run 2 queues set defaults --visibility-timeout $timeout; done
+run 2 queues set not.sqs --visibility-timeout 1h
+passed "a terminal shows a queue's defaults and its visibility timeout"
+
 for pair in {job,jobs,dead}:jobs {queue,queues}:queues {cron,schedules}:schedules {batch,batches}:batches workers:workers user:users \
   tasks:tasks cluster:members errors:errors running:jobs; do
   expect_json ".${pair#*:}" "${pair%:*}"

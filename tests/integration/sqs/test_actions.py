@@ -388,6 +388,30 @@ class Json(unittest.TestCase):
         self.assertEqual((message["Body"], message["MessageAttributes"]), ('{"to":"ada"}', {"kathikon.worker": text("mail.send")}))
         self.assertEqual(json.loads(kathikon("--json", "show", self.send("a")["MessageId"]))["max_attempts"], 3)
 
+    def test_the_cli_sets_the_visibility_timeout_as_the_api_does(self):
+        def describe(suffix):
+            self.url = f"{ENDPOINT}/000000000000/{self.name}{suffix}"
+            values = json.loads(kathikon("--json", "queues", "show", self.name + suffix))
+            settings = [values[key] for key in ("max_attempts", "backoff", "completed_ms", "cancelled_ms", "rate_count")]
+            attributes = self.attributes("VisibilityTimeout", "MessageRetentionPeriod")
+            return settings, attributes, self.sqs.ListQueueTags(QueueUrl=self.url).get("Tags")
+
+        for kind, prepare in {
+            "new": lambda name: None,
+            "unused": lambda name: kathikon("queues", "set", name, "--rate", "5/s", "--max-attempts", "3"),
+            "native": lambda name: kathikon("enqueue", "task", "--queue", name),
+            "sqs": lambda name: self.sqs.CreateQueue(QueueName=name, Attributes={"MessageRetentionPeriod": "600"}, tags={"a": "b"}),
+        }.items():
+            name = self.name + kind
+            prepare(name)
+            prepare(name + "-cli")
+            if kind in ("new", "unused"):
+                self.create(kind, VisibilityTimeout="3600")
+            else:
+                self.sqs.SetQueueAttributes(QueueUrl=f"{ENDPOINT}/000000000000/{name}", Attributes={"VisibilityTimeout": "3600"})
+            kathikon("queues", "set", name + "-cli", "--visibility-timeout", "1h")
+            self.assertEqual(describe(kind + "-cli"), describe(kind), kind)
+
     # ---- Requests ----
 
     def test_unsupported_requests_are_rejected_and_counted(self):
