@@ -1,4 +1,6 @@
 """Tasks for the Celery application in the guide. Each task prints a line. Running this file enqueues them."""
+import os
+
 from tasks import app
 
 
@@ -15,8 +17,15 @@ def retried(self):
     plain("retried")
 
 
+@app.task(name="broken")
+def broken():
+    os.remove("repaired")
+    plain("rerun")
+
+
 if __name__ == "__main__":
     plain.apply_async(["later"], countdown=1)
     retried.delay()
+    broken.delay()
     for number in range(20):
         plain.delay(f"ü{number}")

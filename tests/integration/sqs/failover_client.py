@@ -12,7 +12,7 @@ from botocore.config import Config
 from raw_client import ENDPOINT, HANG_S
 
 SENDERS = 4
-sqs = boto3.client("sqs", endpoint_url=ENDPOINT, config=Config(retries={"mode": "standard", "max_attempts": 20}))
+sqs = boto3.client("sqs", endpoint_url=ENDPOINT, config=Config(read_timeout=None, retries={"mode": "standard", "max_attempts": 20}))
 url = sqs.create_queue(QueueName="failover", Attributes={"VisibilityTimeout": "2"})["QueueUrl"]
 sent = {}
 received = collections.defaultdict(set)

@@ -31,16 +31,23 @@ C_FORCE_ROOT=1 python3 -m celery -A celery_tasks worker --concurrency 2 >celery.
 worker=$!
 has_run_all() { [ "$(sort -u 'done' 2>/dev/null | wc -l)" -eq 22 ]; }
 has_deleted_all() {
-  curl -s -H "Authorization: Bearer $KATHIKON_TOKEN" "$SQS_ENDPOINT/v1/queues/mail-celery" | jq -e '.counts.completed == 23' >/dev/null
+  curl -s -H "Authorization: Bearer $KATHIKON_TOKEN" "$SQS_ENDPOINT/v1/queues/mail-celery" | jq -e '.counts.completed == 24' >/dev/null
 }
 within 60 has_run_all || fail "Celery has not run all tasks: $(tail -n 20 celery.log)"
 within 60 has_deleted_all || fail "Celery has not deleted all messages: $(kathikon queues)"
 [ "$(wc -l <'done')" -eq 22 ] || fail "a task ran twice: $(sort 'done' | uniq -d)"
+within 60 contains celery.log 'raised unexpected' || fail "no task has failed: $(tail -n 20 celery.log)"
+touch repaired
+TASK_ID=$(sed -n 's/.*broken.\(.*\). raised unexpected.*/\1/p' celery.log) bash <(head -n 1 rerun.sh) >found
+JOB_ID=$(grep -Eo '^[0-9a-f]{32}' found) quietly bash <(tail -n 1 rerun.sh)
+within 60 contains 'done' rerun || fail "the failed task did not run again: $(tail -n 20 celery.log)"
 kill "$worker"
+quietly bash visibility.sh
+expect_text said VisibilityTimeout=3600
 id=$(curl -s -H "Authorization: Bearer $KATHIKON_TOKEN" "$SQS_ENDPOINT/v1/jobs/search?task=plain&text=later" | jq -r '.jobs[].id')
 kathikon show "$id" >shown
 expect_text shown "task args     ['later']"
-passed 'Celery, with a countdown and a retry'
+passed 'Celery, with a countdown, a retry and a rerun'
 
 dsn=$(grep -o 'sqs://[0-9.:]*/mail-symfony[?a-z=]*' "$page")
 unless_hung php "$here/symfony_client.php" "$dsn" >printed

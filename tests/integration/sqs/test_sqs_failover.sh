@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Kills the leader repeatedly while boto3 sends and consumes through HAProxy, which is configured as in docs/guides/sqs.md.
+# Kills leaders and freezes a follower while boto3 sends and consumes through HAProxy, which is configured as in docs/guides/sqs.md.
 # shellcheck source=tests/integration/sqs/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
@@ -15,6 +15,7 @@ for n in 1 2 3; do
   address=$(cut -d , -f "$n" <<<"$nodes")
   sed -i "s/10.0.0.$n:7680/127.0.0.1:$((${address#*:} + 80))/" haproxy.cfg
 done
+sed -Ei 's/(timeout (client|server)) .*/\1 1d/' haproxy.cfg # Only the health check can end a request to a frozen node.
 PATH=$PATH:/usr/sbin haproxy -f haproxy.cfg -n 100 -db >haproxy.log 2>&1 &
 within 30 curl -sf -o /dev/null "$SQS_ENDPOINT/readyz" || fail "HAProxy does not serve: $(cat haproxy.log)"
 
@@ -33,8 +34,17 @@ for round in 1 2 3 4; do
   cluster_completes "$nodes" 30 || fail "no progress after kill $round: $(tail -n 5 client.log)"
   start_node "a/$leader"
 done
+all_are_up() { [ "$(grep -o 'sqs/node. is [A-Za-z]*' haproxy.log | tac | sort -usk 1,1 | grep -vc UP)" = 0 ]; }
+within 30 all_are_up || fail "HAProxy does not use every node: $(tail -n 5 haproxy.log)"
+follower=$(($(cluster_leader "$nodes") % 3 + 1))
+kill -STOP "${node_pid[a/$follower]}"
+is_down() { ! all_are_up; }
+within 30 is_down || fail 'HAProxy does not notice the frozen follower'
 touch stop
+has_exited() { ! kill -0 "$client" 2>/dev/null; }
+within 60 has_exited || fail 'requests still wait for the frozen follower'
+kill -CONT "${node_pid[a/$follower]}"
 wait "$client" || fail "$(tail -n 20 client.log)"
 stored=$(kathikon --nodes "$nodes" --json stats | jq .enqueued)
 [ "$stored" = "$(cat sent)" ] || fail "$(cat sent) messages were sent, but $stored were stored"
-passed "four leaders killed, and each of $stored messages stored once"
+passed "four leaders killed, a follower frozen, and each of $stored messages stored once"

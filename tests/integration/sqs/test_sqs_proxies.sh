@@ -34,7 +34,8 @@ write_configurations() {
   local paths="s,/etc/kathikon,$scratch/prod,; s,/etc/ssl,$scratch,g"
   sed -E "$paths; s/^...(nginx|caddy|haproxy)$/& site.\1/; s/127.0.0.1:7680/10.0.0.1:7680/; s/ADA_TOKEN/$AWS_SECRET_ACCESS_KEY/" \
     "$root/docs/operations/proxy.md" | blocks - .
-  sed "$paths" "$root/docs/guides/sqs.md" | blocks - .
+  # On a busy machine, a late health check must not end a request.
+  sed "$paths; s/inter 500/inter 30s/" "$root/docs/guides/sqs.md" | blocks - .
   if [ "$scheme" = https ]; then
     sed -i -e '/:4180/!s,proxy_pass http:,proxy_pass https:,' -e '/^server {/r node_tls.conf' site.nginx sso.conf
     sed -i '/transport http/r node_tls.caddy' site.caddy
