@@ -2,11 +2,14 @@
 import asyncio
 import pickle
 import traceback
+from dataclasses import make_dataclass
 from datetime import date, datetime
-from typing import Annotated, Any, Literal
+from decimal import Decimal
+from typing import Annotated, Any, Generic, Literal, TypeVar
 from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
 
+import ledger
 import orders
 import pytest
 from kathikon import Client, JobFailed, NewJob, Worker, current, task
@@ -70,6 +73,59 @@ def test_the_producer_rejects_a_value_without_revealing_it(annotation, value, me
         task_of(annotation).job(value)
     assert str(caught.value).startswith(f"task sample: {message}")
     assert "private" not in "".join(traceback.format_exception(caught.value, limit=0))
+
+
+@pytest.mark.parametrize("field", [
+    (int, Field(0, gt=0)),
+    (Decimal, 0.19),
+    (Annotated[str, AfterValidator(str.upper)], "private"),
+    (Annotated[str | None, AfterValidator(lambda text: text.strip())], None),
+])
+def test_an_error_names_the_default_that_caused_it(field):
+    line = create_model("Line", id=(UUID, Field(default_factory=uuid4)), note=(str, None), size=(int, Field(alias="Size")), x=field)
+    for item in line(Size=1), {"Size": 1}:
+        with pytest.raises(TypeError, match=r"^task sample: value .* the default of Line\.x;") as caught:
+            task_of(list[line]).job([item])
+        assert "private" not in "".join(traceback.format_exception(caught.value, limit=0))
+
+
+@pytest.mark.parametrize("parent", [Base, make_dataclass("Plain", [("a", int)])])
+def test_an_instance_that_arrives_as_its_parent_class_warns_once(parent, caplog):
+    child = type("Child", (parent,), {"__module__": __name__})
+    sample = task_of(list[parent | child])
+    for _ in range(2):
+        assert sample.job([parent(a=1), child(a=1), child(a=1)]).args == {"value": [{"a": 1}] * 3}
+    [warning] = caplog.messages
+    assert warning.startswith(f"task sample: an instance of Child will arrive as its parent class {parent.__name__};")
+
+
+def test_a_discriminator_and_a_generic_model_keep_their_class(caplog):
+    class Page(BaseModel, Generic[TypeVar("T")]):
+        pass
+
+    task_of(Page).job(Page[int]())
+    with Worker():
+        assert ledger.book.enqueue(ledger.Refund(cents=500)).result() == -500
+    assert "parent class" not in caplog.text
+
+
+def test_a_job_with_a_removed_field_runs_once_extras_are_allowed(jobs):
+    old = create_model("Old", __base__=Closed, note=(str | None, None))
+    task_of(old).enqueue(old())
+    task_of(Closed)
+    with pytest.raises(Exception, match="extra_forbidden"):
+        jobs.run()
+    task_of(Base)
+    jobs.run()
+
+
+def test_a_schedule_stores_a_computed_default(jobs):
+    @task("report", pydantic=True)
+    def report(day: date = Field(default_factory=lambda: ORDER.day)):
+        pass
+
+    Client().schedule("report", "@daily", report.job())
+    assert STORED["day"] in str(jobs.calls)
 
 
 @pytest.mark.parametrize("annotation", ["Missing", Worker, create_model("Unfinished", x=("Missing", ...))])
