@@ -35,6 +35,11 @@ type tracker struct{ kathikon.Logger }
 
 func (tracker) Error(_ string, args ...any) { fmt.Println("tracked:", args[len(args)-1]) }
 
+// printer is a logger whose format does not depend on the version of Go.
+type printer struct{ kathikon.Logger }
+
+func (printer) Info(text string, args ...any) { fmt.Println(text, args) }
+
 func number(variable string) int {
 	count, err := strconv.Atoi(os.Getenv(variable))
 	if err != nil {
@@ -188,6 +193,9 @@ func main() {
 		worker.QueueConcurrency[name] = 1
 	}
 	worker.HealthFile = os.Getenv("HEALTH_FILE")
+	if os.Getenv("LOG_INFO") != "" {
+		worker.Log = printer{worker.Log}
+	}
 	if os.Getenv("TRACKER") != "" {
 		worker.Log = tracker{worker.Log}
 	}
