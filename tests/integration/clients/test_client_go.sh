@@ -43,7 +43,7 @@ vendor() {
 }
 
 pages() {
-  install_from_git "$scratch/page" && run_readme go . && grep '^ok .*example/tasks' said
+  install_from_git "$scratch/page" && run_readme go . && grep '^ok .*example/tasks' said && uses_sandbox go test -p 1 -count 1 ./tasks
 }
 
 # A released program imports the package as "kathikon", here with vendoring. test_package_compatibility.sh runs such programs.

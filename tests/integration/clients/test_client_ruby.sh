@@ -34,7 +34,7 @@ tls() {
 }
 
 pages() {
-  mkdir "$scratch/page" && PATH=$package/exe:$PATH run_readme ruby "$scratch/page"
+  mkdir "$scratch/page" && PATH=$package/exe:$PATH run_readme ruby "$scratch/page" && uses_sandbox ruby "$scratch/page/test_mail.rb"
 }
 
 # Two builds give the same bytes, and what they hold runs without this tree.

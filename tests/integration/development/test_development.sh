@@ -10,7 +10,8 @@ python() {
   prefix=$("$root/tests/support/environment" conda 'python>=3.11' "pydantic${KTH_PYDANTIC:->=2.14,<3}" pytest freezegun) || return 1
   cp "$here"/*.py "$root/client/examples/collector.py" . && cat frozen.py >>conftest.py &&
     [ "$(unless_hung "$prefix/bin/python" shipping.py)" = 2030 ] &&
-    unless_hung "$prefix/bin/python" -m pytest -q
+    unless_hung "$prefix/bin/python" -m pytest -q &&
+    uses_sandbox "$prefix/bin/python" -m pytest -q test_fixtures.py -k empty_cluster
 }
 
 zod() {

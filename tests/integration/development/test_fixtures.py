@@ -1,10 +1,11 @@
 """Tests the guide's conftest.py, and the Python collector of the recipe "Many jobs in one database call"."""
+import os
 from datetime import datetime
 
 import pytest
 from collector import Collector
 from freezegun import freeze_time
-from kathikon import JobFailed, task
+from kathikon import JobFailed, current, task
 
 calls = []
 
@@ -25,6 +26,18 @@ def invert(number):
 @task("year")
 def year():
     return datetime.now().year
+
+
+@task("attempt")
+def attempt():
+    return current().attempt
+
+
+@pytest.mark.parametrize("run", ["first", "second"])
+def test_each_test_gets_an_empty_cluster_with_the_faults_of_the_sandbox(worker, run):
+    assert attempt.options(key="same").enqueue().outcome == "new"
+    if "KATHIKON_SANDBOX" in os.environ:  # A job can escape the fault during an election.
+        assert any(attempt.enqueue().result() > 1 for _ in range(5))
 
 
 def test_jobs_run_and_waits_time_out_under_a_frozen_clock(worker):
