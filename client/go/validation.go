@@ -76,7 +76,7 @@ var jobRules = []struct {
 	field, needs, excludes string
 	rule
 }{
-	{field: "id", rule: idRule},
+	{field: "id", rule: rule{idRule.expected + "; for any other value, use the option Key", idRule.allows}},
 	{field: "worker", rule: textRule(255)},
 	{field: "queue", rule: patternRule("at most 128 characters from A-Z a-z 0-9 . _ : / -", blanks+`[\w.:/-]{0,128}`+blanks)},
 	{field: "args", rule: jsonRule(maxArgsBytes)},

@@ -1,4 +1,5 @@
 /* job_read.c - Reads a job's definition in any of the formats of job_format.h. */
+#include <stdio.h>
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
@@ -309,7 +310,13 @@ static void read_options(struct fields *fields, enum job_format format, struct j
 static void read_spec(struct fields *fields, enum job_format format, struct job_spec *spec)
 {
     if (spec->worker.data == NULL) field_need(fields, WORKER);
+    bool was_valid = fields->fault.status == KTH_OK;
     read_id(fields, ID, format, &spec->id);
+    if (was_valid && fields->fault.status != KTH_OK && format == JOB_FORMAT_HTTP) {
+        size_t used = strlen(fields->fault.text);
+        (void)snprintf(fields->fault.text + used, sizeof fields->fault.text - used,
+                       "; for any other value, use the option key (in HTTP, Idempotency-Key)");
+    }
     read_text(fields, WORKER, KTH_WORKER_NAME_MAX, &spec->worker);
     if (field_is_given(fields, QUEUE)) {
         /* Queue names cannot contain spaces, and a cell from a spreadsheet often ends in one. */

@@ -306,8 +306,9 @@ defmodule Kathikon do
   Reports a job's progress from `perform/1`, as a percentage and a note of up to 255 bytes. The
   update is sent in the background, so this function never blocks or fails.
   """
-  @spec progress(Job.t(), 0..100, String.t()) :: :ok
+  @spec progress(Job.t(), number(), String.t()) :: :ok
   def progress(%Job{lease: lease}, percent, note \\ "") do
+    percent = if is_number(percent), do: percent |> trunc() |> max(0) |> min(100), else: percent
     progress = %{percent: percent, note: JSON.valid(note, 255)}
     with %{engine: engine, token: token} <- lease, do: send(engine, {:progress, token, progress})
     :ok

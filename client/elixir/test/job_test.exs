@@ -83,6 +83,7 @@ defmodule JobTest do
           {fn -> Kathikon.batch([duplicates: :raise], & &1) end, "duplicates: expected :warn or :error"},
           {fn -> Job.build(Shop.Mail, %{}, schedule_in: {5, :minutes}) end,
            "schedule_in: expected a number of seconds"},
+          {fn -> Job.build(Shop.Mail, %{}, rate_limit: 5) end, "a rate limit is a queue setting"},
           {fn -> worker.(concurrent: 1) end, "did you mean concurrency?"},
           {fn -> worker.(concurrency: "10") end, ~s(concurrency: expected a number of jobs, got: "10")},
           {fn -> worker.(grace: :infinity) end, "grace: expected 0 to"},
@@ -138,5 +139,17 @@ defmodule JobTest do
              %{worker: :x},
              %{args: %{"n" => 1}}
            ] = jobs
+  end
+
+  test "the spool's error for an invalid id points to the key" do
+    assert {"id", reason} = Kathikon.Validation.problem(%{id: "order-7", args: %{}})
+    assert reason =~ "use the option key"
+  end
+
+  test "progress becomes a whole percentage" do
+    for {given, sent} <- [{100 / 3, 33}, {-1, 0}, {101, 100}] do
+      Kathikon.progress(%Job{lease: %{engine: self(), token: "1"}}, given)
+      assert_received {:progress, "1", %{percent: ^sent}}
+    end
   end
 end

@@ -20,7 +20,7 @@ const id = ["32 hex digits or a UUID", (value) => matches(value, /^(?![0-]*$)([0
 const boolean = ["true or false", (value) => typeof value === "boolean"];
 
 const rules = {
-  id,
+  id: [`${id[0]}; for any other value, use the option key`, id[1]],
   worker: text(255),
   queue: ["at most 128 characters from A-Z a-z 0-9 . _ : / -", (value) => matches(value, /^[\s\u200b]*([\w.:/-]{1,128}[\s\u200b]*)?$/)],
   args: json(1 << 20),

@@ -5,6 +5,7 @@ import {test} from "node:test";
 import {inspect} from "node:util";
 import {Client, defineJob} from "kathikon";
 import {Worker} from "kathikon/worker";
+import {findProblem} from "../lib/validation.js";
 import {clientOf, factor, fakeNode} from "./fake_node.mjs";
 
 test("a wrong type names its argument", async (t) => {
@@ -25,6 +26,9 @@ test("the habits of other queues get advice", (t) => {
   new Worker().handle(defineJob("a", () => 1), () => 1, {timeout: 5});
   assert.match(warnings.join("\n"), /defineJob\(\) does not take a handler.*\n.*did you mean timeLimitMs/);
   assert.throws(() => defineJob("a", {timeout: 5}), /pass timeLimitMs to worker.handle/);
+  for (const name of ["rate", "rateLimit"]) assert.throws(() => defineJob("a", {[name]: 5}), /a rate limit is a queue setting/);
+  assert.throws(() => defineJob("a", {ttl: 5}), /not a job option; valid options/);
+  assert.match(inspect(findProblem({id: "order-7", args: {}})), /use the option key/);
 });
 
 test("a wait that times out names its cause without another request", async (t) => {

@@ -6,16 +6,19 @@ import sys
 import tempfile
 import unittest
 from datetime import datetime, timedelta, timezone
+from decimal import Decimal
 from enum import Enum
 from typing import get_type_hints
 from unittest import mock
 from uuid import uuid4
 
 import kathikon
+from kathikon.attempt import FIELDS, Attempt
 from kathikon.job import at_ms, id_of_key
 from kathikon.task import tasks
 from kathikon.testing import recorded
 from kathikon.transport import RetryPolicy, to_json
+from kathikon.validation import find_problem
 
 
 def send_mail(to: str, *, template: str = "hello", **more: int) -> str:
@@ -96,6 +99,34 @@ class JobTest(unittest.TestCase):
             self.task.options(tags="red").job("ada").body()
         with self.assertRaisesRegex(TypeError, "unknown option 'max_attemps'; did you mean 'max_attempts'"):
             self.task.options(max_attemps=3)
+
+    def test_a_hint_names_no_unrelated_option(self):
+        for name, hint in {"rate": "queue setting", "rate_limit": "queue setting", "id": "option key", "depends_on": "options are"}.items():
+            with self.subTest(name), self.assertRaisesRegex(TypeError, hint):
+                kathikon.task("other", **{name: 10})
+        self.assertIn("use the option key", find_problem({"id": "order-7"}))
+
+    def test_a_generator_is_read_for_the_first_job_and_serves_every_job(self):
+        ids = []
+        waiting = self.task.options(after=(id for id in ids), tags=map(str, [7]))
+        ids.append(id_of_key("first"))
+        for _ in range(2):
+            body = waiting.job("ada").body()
+            self.assertEqual((body["after"], body["tags"]), (ids, ["7"]))
+
+    def test_a_keyed_batch_finds_its_members_in_a_generator(self):
+        first = self.task.job("ada")
+        with recorded() as jobs, kathikon.Client().batch(key="june") as batch:
+            stored = batch.enqueue(first)
+            batch.enqueue(self.task.options(after=iter([first])).job("bob"))
+        self.assertEqual(jobs[1].body()["after"], [stored.id])
+
+    def test_progress_becomes_a_whole_percentage(self):
+        sent = []
+        attempt = Attempt(dict.fromkeys(FIELDS), lambda percent, note: sent.append(percent))
+        for percent in 100 / 3, Decimal("99.9"), "50", -1, float("inf"), float("nan"), None:
+            attempt.progress(percent)
+        self.assertEqual(sent, [33, 99, 50, 0, 100, 0, None])
 
     def test_options_are_validated_at_startup(self):
         for options, message in (({"timelimit": 1}, "did you mean 'time_limit'"), ({"discard_on": KeyError}, "tuple of exception")):

@@ -57,12 +57,22 @@ class MistakesTest < Minitest::Test
     Kathikon::Testing.recorded do
       client = Kathikon::Client.new
       assert_error(TypeError, /an instance of Time, in the argument "at" of task mail/) { client.enqueue("mail", { to: 1, at: [Time.now] }) }
-      assert_error(NoMethodError, /\Aid: /) { client.enqueue("mail", {}, id: 7) }
+      assert_error(NoMethodError, /\Aid: .*option key/) { client.enqueue("mail", {}, id: 7) }
       assert_error(NoMethodError, /\Aafter: /) { client.enqueue("mail", {}, after: [7]) }
       assert_error(NoMethodError, /\Ajobs: /) { client.enqueue_many(7) }
       assert_error(TypeError, /\Aspool: /) { Kathikon::Client.new(spool: 5) }
       assert_error(ArgumentError, /wait\. Did you mean delay\?\z/) { client.enqueue("mail", {}, wait: 5) }
       assert_error(ArgumentError, /time_limit/) { client.enqueue("mail", {}, timeout: 5) }
+      %i[rate rate_limit].each { |name| assert_error(ArgumentError, /queue setting/) { client.enqueue("mail", {}, name => 5) } }
+      assert_match(/use the option key/, Kathikon.const_get(:Validation).problem("id" => "order7").to_s)
+    end
+  end
+
+  def test_progress_becomes_a_whole_percentage
+    attempt = Kathikon::Attempt.allocate
+    { 100.0 / 3 => 33, -1 => 0, 101 => 100, Float::INFINITY => 100, Float::NAN => 0 }.each do |given, sent|
+      attempt.progress(given)
+      assert_equal [sent, ""], attempt.latest_progress
     end
   end
 

@@ -14,7 +14,7 @@ WRONG = (
     ("worker", 5, "a string"),
     ("worker", "w" * 256, "255 bytes"),
     ("queue", "q" * 129, "128 bytes"),
-    ("id", "4711", "32 hex digits"),
+    ("id", "4711", "32 hex digits or a UUID; for any other value, use the option key"),
     ("id", "0" * 32, "32 hex digits"),
     ("tags", "eu", "an array"),
     ("tags", ["t" * 65], "64 bytes"),

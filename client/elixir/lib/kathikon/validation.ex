@@ -52,13 +52,16 @@ defmodule Kathikon.Validation do
 
       cond do
         value == nil -> nil
-        not valid?(rule, value) -> {field, "expected #{expected(rule)}"}
+        not valid?(rule, value) -> {field, "expected #{expected(rule)}#{advice(field)}"}
         needed && !body[needed] && value not in [false, "done"] -> {needed, "is required with #{field}"}
         body[@excludes[field]] -> {field, "cannot be combined with #{@excludes[field]}"}
         true -> nil
       end
     end)
   end
+
+  defp advice("id"), do: "; for any other value, use the option key"
+  defp advice(_), do: ""
 
   # A node also accepts an integer in a string.
   defp valid?(rule, text) when elem(rule, 0) in [:integer, :time] and is_binary(text),

@@ -119,3 +119,8 @@ func TestAClientOfATestNodeIgnoresTheEnvironmentsSpool(t *testing.T) {
 	names, _ := spooled(directory)
 	expect(t, "true []", err != nil, names)
 }
+
+func TestAnInvalidIDInTheSpoolPointsToTheKey(t *testing.T) {
+	_, err := must(kathikon.NewSpool(t.TempDir())).Enqueue(kathikon.NewJob{Task: "w", Options: kathikon.Options{ID: "order-7"}})
+	expect(t, "true", err != nil && strings.Contains(err.Error(), "use the option Key"))
+}

@@ -17,6 +17,8 @@ module Kathikon
     # Advice for the job and task options of other job queues.
     FOREIGN_OPTIONS = { wait: "Did you mean delay?", wait_until: "Did you mean at?",
                         timeout: "To limit a job's run time, pass time_limit to `task`." }.freeze
+    RATE_ADVICE = "A rate limit is a queue setting, as in `kathikon queues set mail --rate 100/1m`."
+    private_constant :RATE_ADVICE
 
     # `named` is true if the URL came from an argument instead of the environment.
     attr_reader :nodes, :timeout, :tls, :secret, :named, :spool, :cluster
@@ -68,6 +70,7 @@ module Kathikon
       advice ||= "The options are #{known.join(", ")}"
       nearest = DidYouMean::SpellChecker.new(dictionary: known).correct(unknown.first).first if defined?(DidYouMean::SpellChecker)
       foreign = FOREIGN_OPTIONS[unknown.first] if %w[job task].include?(owner)
+      foreign = RATE_ADVICE if %i[rate rate_limit].include?(unknown.first) && known.include?(:group_rate)
       raise ArgumentError, "unknown #{owner} option: #{unknown.join(", ")}. #{foreign || "#{"Did you mean #{nearest}? " if nearest}#{advice}"}"
     end
 

@@ -41,7 +41,8 @@ module Kathikon
     ID = ["32 hex digits or a UUID", ->(value) { matches?(value, /\A(?![0-]*\z)(\h{32}|\h{8}(-\h{4}){4}\h{8})\z/) }].freeze
     BOOLEAN = ["true or false", ->(value) { [true, false].include?(value) }].freeze
     RULES = {
-      "id" => ID, "worker" => text(255), "args" => json(1 << 20), "meta" => json(4096), "tags" => list(16, text(64)),
+      "id" => ["#{ID.first}; for any other value, use the option key", ID.last],
+      "worker" => text(255), "args" => json(1 << 20), "meta" => json(4096), "tags" => list(16, text(64)),
       "queue" => ["at most 128 characters from A-Z a-z 0-9 . _ : / -", ->(value) { matches?(value, QUEUE) }],
       "priority" => integer(0, 65_535), "max_attempts" => integer(1, 65_535), "lease_ms" => integer(1000, DAY_MS),
       "schedule_in_ms" => integer(0, DELAY_MS_MAX), "schedule_at_ms" => time(0),

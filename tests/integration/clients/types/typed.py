@@ -42,7 +42,7 @@ task("sets", tags=frozenset(["mail"]), discard_on=[KeyError, OSError], backoff={
 Worker(queues={"mail": 1}.keys())
 Client().declare(queues={"mail": {"rate": [100, 60]}})
 send_mail.options(tags={7})  # type: ignore[arg-type]
-send_mail.options(after=iter([good]))  # type: ignore[arg-type]  # only the first job would get the dependency
+send_mail.options(after=(job.id for job in [good]), tags=map(str, [7]))
 
 changed: str = Client().declare("shop.", schedules={"a": Cron("@daily", load_user.job(7))}, queues={"mail": {"rate": (100, 60), "lease": None}})[0].name
 cancelled: int = Client().jobs(queue="mail", states=WAITING).cancel_all().done
