@@ -195,11 +195,11 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 		}
 	}
 	order, repeats := jobStates, []string{}
-	if states = s.statesOr(states); len(states) > 1 && first["dry"] == nil {
+	if states = s.statesOr(states); first["dry"] == nil {
 		if err = send(fields{"states": states}); hasStarted || !rejectsStates(err) {
 			return total, err
 		}
-		if action != "retry" {
+		if action != "retry" && len(states) > 1 {
 			order, repeats = cancelOrder, waitingStates
 		}
 	}

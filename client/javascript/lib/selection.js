@@ -98,12 +98,14 @@ export class Selection {
     };
     try {
       let [order, repeats] = [states, []];
-      if (states.length > 1 && !fields.dry) {
+      if (!fields.dry) {
         await send({states}).catch((error) => {
           if (hasStarted || !rejectsStates(error)) throw error;
         });
         if (hasStarted) return total;
-        if (action !== "retry") [order, repeats] = [cancelOrder, WAITING].map((list) => list.filter((state) => states.includes(state)));
+        if (action !== "retry" && states.length > 1) {
+          [order, repeats] = [cancelOrder, WAITING].map((list) => list.filter((state) => states.includes(state)));
+        }
       }
       for (const state of order) await send({state});
       // The repeats find the jobs that have moved to a state that was already scanned.

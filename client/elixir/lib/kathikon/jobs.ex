@@ -87,7 +87,7 @@ defmodule Kathikon.Jobs do
       &(match?([_ | _], &1) and Enum.uniq(&1) -- @states == [])
     )
 
-    # The worker :"" selects every task, but the API rejects an empty value together with several states.
+    # The worker :"" selects every task, but the API rejects an empty value together with `states`.
     where = for {name, value} <- Enum.map(filters, &condition/1), value != "", into: %{}, do: {name, value}
     {where, Enum.filter(@states, &(&1 in states))}
   end
@@ -107,12 +107,17 @@ defmodule Kathikon.Jobs do
     body = &Map.put(fields, :where, Map.put(where, &1, &2))
     in_order = &send_each(for(state <- &1, state in states, do: body.(:state, state)), post, @nothing)
 
-    if match?([_], states) or is_map_key(fields, :dry) do
+    if is_map_key(fields, :dry) do
       in_order.(@states)
     else
       first = body.(:states, states)
       response = post.(first)
-      if rejects_states?(response), do: fall_back(action, in_order), else: continue(response, [first], post, @nothing)
+
+      cond do
+        not rejects_states?(response) -> continue(response, [first], post, @nothing)
+        action == :retry or match?([_], states) -> in_order.(@states)
+        true -> in_cancel_order(in_order)
+      end
     end
   end
 
@@ -122,10 +127,8 @@ defmodule Kathikon.Jobs do
 
   defp rejects_states?(_), do: false
 
-  defp fall_back(:retry, in_order), do: in_order.(@states)
-
   # The repeats find the jobs that have moved to a state that was already scanned.
-  defp fall_back(_, in_order) do
+  defp in_cancel_order(in_order) do
     with {:ok, first} <- in_order.(@cancel_order),
          {:ok, repeats} <- in_order.(@waiting),
          do: {:ok, %{first | done: first.done + repeats.done}}

@@ -89,10 +89,10 @@ module Kathikon
     def run(action, states, **fields)
       raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
-      return run_each(action, states, fields) if states.one? || fields[:dry]
+      return run_each(action, states, fields) if fields[:dry]
       first = start_together(action, states, fields)
       return finish(action, first, BulkResult.new(0, 0)) if first
-      return run_each(action, states, fields) if action == :retry
+      return run_each(action, states, fields) if action == :retry || states.one?
       total = run_each(action, CANCEL_ORDER & states, fields)
       # The repeats find the jobs that have moved to a state that was already scanned.
       total.done += run_each(action, WAITING & states, fields).done
