@@ -30,8 +30,7 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
         left += info->queue.counts[state];
     }
     kth_queue_info_free(info);
-    int code = left > 0 && is_forbidden(cli, queue) ? CLI_REFUSED : CLI_OK;
-    if (left > 0 && code == CLI_OK) {
+    if (left > 0 && !is_forbidden(cli, queue)) {
         cli_message("jobs that are executing or arrived during the redrive were not moved, nor "
                     "were the later jobs of their ordered groups%s",
                     target == NULL ? "; to move jobs that have no source queue, use --to" : "");
@@ -41,10 +40,10 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
         output_text("queue", queue);
         output_number("moved", moved);
         output_number("left", left);
-        return output_close() ? code : CLI_REFUSED;
+        return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("%s: %" PRIu64 " moved, %" PRIu64 " left\n", queue, moved, left);
-    return code;
+    return CLI_OK;
 }
 
 static int redrive_run(struct cli *cli)

@@ -122,7 +122,7 @@ int bulk_command_run(struct cli *cli, enum bulk_verb verb, const char *to)
     action.keeps_attempts = verb == BULK_RETRY && cli_given(cli, "keep-attempts");
     if (to != NULL) action.to = slice_text(to);
     enum kth_status status = bulk_action_count(&action);
-    (void)bulk_action_report_permission(&action, status);
+    bulk_action_report_permission(&action, status);
     if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
     if (action.matched > 1 && !cli->yes && cli_given(cli, "text")) {
         cli_message("--text matches any part of a field, so 7 also matches 70; to see the jobs, "

@@ -87,7 +87,10 @@ passed 'rerun takes a queue, and says if a copy is in a dead-letter queue'
 quietly kathikon enqueue flaky --queue flaky
 fail_all flaky 'retry_in_ms: 0, reason: "recovered"'
 quietly kathikon work --queue flaky --max-jobs 1 --exec true
-exits 0 'kathikon queues redrive pay-dead ' status
+suggests_redrive() { # A new leader gives the workers some time to appear.
+  kathikon status >out && grep -q 'kathikon queues redrive pay-dead ' out
+}
+within 30 suggests_redrive || fail "status suggests no redrive: $(cat out)"
 read -ra errors < <(sed -n 's/.*See kathikon \(errors.*\) for details.*/\1/p' out)
 exits 0 recovered "${errors[@]}"
 
@@ -105,10 +108,11 @@ for verb in operate inspect manage; do
   as_team "monitor:pay $verb:pay*" 0 declined "${errors[@]}"
   lacks permission
 done
-for permissions in 'monitor:*' 'operate:*' 'inspect:*' 'inspect,enqueue:* manage:mail'; do
+for permissions in 'monitor:*' 'operate:*' 'inspect:*'; do
   as_team "$permissions" 1 "manage permission on 'pay-dead'" queues redrive pay-dead
   lacks inspect
 done
+as_team 'inspect,enqueue:* manage:mail' 0 "manage permission on 'pay-dead'" queues redrive pay-dead
 as_team manage:pay-dead 1 "may not enqueue to queue 'pay'" queues redrive pay-dead
 as_team 'manage:pay-dead enqueue:pay' 0 '1 moved' queues redrive pay-dead
 as_team inspect:pay 1 'the inspect permission on all queues' cluster dump
@@ -118,21 +122,23 @@ passed 'the suggestions of status find the jobs, or name the missing permission'
 
 quietly kathikon enqueue shared --queue rows --group g
 quietly kathikon enqueue shared --queue mail
-for command in 'cancel --queue rows' 'retry --queue rows' 'group cancel rows g'; do
+for command in 'cancel --queue rows' 'retry --queue rows'; do
   read -ra words <<<"$command"
   for permissions in 'inspect:* manage:mail' 'monitor:*'; do
     as_team "$permissions" 1 "the operate or manage permission on 'rows'" "${words[@]}"
     lacks meantime
   done
 done
-for command in 'delete --queue rows' 'move --queue rows --to mail' 'group move rows g mail'; do
+for command in 'delete --queue rows' 'move --queue rows --to mail'; do
   read -ra words <<<"$command"
   as_team 'operate:* manage,enqueue:mail' 1 "the manage permission on 'rows'" "${words[@]}"
 done
 as_team 'inspect:* manage:mail' 0 "permission on 'rows'" cancel --queue rows --dry-run
+as_team 'inspect:* manage:mail' 0 "the operate or manage permission on 'rows'" group cancel rows g
+as_team 'operate:* manage,enqueue:mail' 0 "the manage permission on 'rows'" group move rows g mail
 as_team 'inspect:* manage:mail' 0 '0 cancelled' group cancel rows empty
 as_team 'inspect:* manage:mail' 0 "permission on 'rows'" cancel --task shared
 expect_text out '1 cancelled'
 as_team 'operate:r*' 0 '1 cancelled' group cancel rows g
 lacks permission
-passed 'a bulk action names the missing permission, and fails if the command names that queue'
+passed 'a bulk action names the missing permission, and fails if --queue names that queue'
