@@ -127,7 +127,9 @@ function lose(error) {
 async function load_identity(signal) {
   const me = await get(["whoami"], null, signal);
   const list = !me.token && me.rights.includes("cluster") && await get(["users"], {limit: 2}, signal).catch(() => null);
+  const is_first = !site.me;
   Object.assign(site, {me, has_users: !list || list.users.some(({name}) => name !== "anonymous")});
+  if (is_first) page_poll?.again();
 }
 
 async function look(signal) {
@@ -158,7 +160,9 @@ function open_page() {
   const at = place();
   const asked_before = asked !== null;
   const is_other = !asked_before || at.path.join("/") !== asked.path.join("/");
-  page = (at.path.length > 1 ? ONES : PAGES)[at.path[0] || ""] || now_page;
+  const pages = at.path.length > 1 ? ONES : PAGES;
+  page = Object.hasOwn(pages, at.path[0]) ? pages[at.path[0]] : now_page;
+  if (pages === PAGES) site.list = at;
   asked = at;
   if (page_poll) page_poll.stop();
   page_poll = null;
@@ -169,7 +173,8 @@ function open_page() {
     is_new = asked_before;
     window.scrollTo(0, 0);
   }
-  if (page.load) page_poll = poll((signal) => load(at, signal), page.pace_ms);
+  // What a page loads depends on the user's permissions, so the page waits for site.me.
+  if (page.load) page_poll = poll(async (signal) => site.me && load(at, signal), page.pace_ms);
   site.redraw();
 }
 
@@ -181,11 +186,13 @@ function show(at, data) {
 
 async function load(at, signal) {
   try {
-    show(at, await page.load(at, signal));
+    const data = await page.load(at, signal);
+    if (signal.aborted) return; // Another page may be open by now.
+    show(at, data);
     trouble = "";
     if (site.said?.text.startsWith(NOT_REFRESHED)) say("");
   } catch (error) {
-    if (error.name === "AbortError") return;
+    if (signal.aborted) return;
     const is_temporary = error.status === 429 || error.status >= 500;
     if (is_temporary && shown?.at === at) site.said = site.said ?? {text: NOT_REFRESHED + error.message, is_bad: true};
     else if (error.status !== 0) trouble = error.message;

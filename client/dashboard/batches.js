@@ -1,6 +1,6 @@
 // The Batches page, and the page for one batch with its members and its callback job.
-import {act, ask, bar, button, changed_ms, count, drop, el, facts, find_members, get, get_known, go, headline, lead_in, link, load_list, many,
-  may_apply, next_page, note, quiet, section, send, short, span, state, STATES, table, to, under, when} from "./kit.js";
+import {act, ask, bar, button, changed_ms, count, drop, el, facts, find_members, get, get_known, headline, lead_in, link, load_list, many,
+  may_apply, next_page, note, permission_note, quiet, return_to, section, send, short, span, state, STATES, table, to, under, when} from "./kit.js";
 import {parts} from "./chart.js";
 import {attempts, job_title} from "./job.js";
 import {tabs} from "./jobs.js";
@@ -114,7 +114,7 @@ const cancel = (batch) => ask({
 });
 
 const remove = (batch) => drop("Delete this batch?", "Delete", "Only the batch record is deleted. Its jobs are not affected.", ["batches", batch.id],
-  () => go(["batches"]));
+  () => return_to("batches"));
 
 const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: job_state}, {}, batch.ended_at_ms &&
   "This batch has already finished. Retrying its jobs does not change its outcome or enqueue its callback job again.");
@@ -143,6 +143,7 @@ export const batch = {
         awaits_retry(one) ? ". The batch is waiting for its failed members to be retried." : "."),
     progress(one),
     buttons(one),
+    one.discarded + one.cancelled > 0 && permission_note("retry"),
     facts([
       ["Completed", count(one.completed)], ["Discarded", count(one.discarded)], ["Cancelled", count(one.cancelled)],
       one.need !== CANCELLED && ["Succeeds if", one.need ? `at least ${many(one.need, "job completes", "jobs complete")}` : "all jobs complete"],

@@ -60,7 +60,7 @@ function card(node, last) {
       ...node.vitals ? vitals(node.vitals) : [],
     ]),
     bar(
-      node.leader && site.cluster.nodes.length > 1 &&
+      node.leader && site.cluster?.nodes.length > 1 &&
         verb("Transfer leadership", () => act("Leadership was transferred.", "POST", ["cluster", "transfer"], {})),
       !answers && verb("Replace…", () => replace(node)),
       !node.leader && verb("Remove…", () => remove(node), "careful")));

@@ -100,7 +100,9 @@ export function enqueue_button(queue, worker) {
 export function copy_button(job, has_finished) {
   const left_out = Object.entries(LEFT_OUT).filter(([key]) => job[key]).map(([, name]) => name);
   const text = (has_finished ? "The original job does not change." : "The original job has not finished, so both jobs can run unless you cancel it.") +
-    (left_out.length > 0 ? ` The copy leaves out the original's ${new Intl.ListFormat("en-GB").format(left_out)}.` : "");
-  const props = {needs: "enqueue", on: job.queue};
-  return button("Copy and edit…", () => open_form("Copy and edit", job, text), props);
+    (left_out.length > 0 ? ` The copy leaves out the original's ${new Intl.ListFormat("en-GB").format(left_out)}.` : "") +
+    (job.moved_from ? ` The original is in the dead-letter queue ${job.queue}, so this form proposes its source queue.` : "");
+  const queue = job.moved_from ?? job.queue;
+  const props = {needs: "enqueue", on: may("enqueue", queue) ? queue : job.queue};
+  return button("Copy and edit…", () => open_form("Copy and edit", {...job, queue}, text), props);
 }

@@ -1,6 +1,7 @@
 // The Errors page, which groups jobs by task and the type of their last error. With the `error` filter, the page groups the jobs of
 // one type by message.
-import {bar, button, clock_text, count, el, error_text, get, many, may_apply, note, now, refine, site, STATES, table, to, under, when} from "./kit.js";
+import {bar, button, clock_text, count, el, error_text, get, many, may_apply, note, now, permission_note, refine, site, STATES, table, to, under,
+  when} from "./kit.js";
 import {tabs} from "./jobs.js";
 import {start_run} from "./run.js";
 
@@ -10,6 +11,7 @@ const FILTERS = {worker: "task", queue: "queue", error: "error"};
 const FAILED = ["discarded", "retryable"];
 
 const states_of = (at) => (STATES[at.query.state] ? [at.query.state] : FAILED);
+const in_retry_order = (at) => states_of(at).slice().reverse(); // A retryable job can be the head of its group.
 const where_of = (at, row, state) => ({state, queue: at.query.queue, worker: row.worker, error: row.error});
 
 const latest = (row) => row.reason && row.reason !== error_text(row.error) && under("Latest: ", to(row.reason, ["jobs", row.job]));
@@ -26,7 +28,7 @@ function columns(at) {
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
     ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
-    ["", (row) => may_apply("retry", at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, states_of(at)),
+    ["", (row) => may_apply("retry", at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, in_retry_order(at)),
       row.discarded > 0 && may_apply("delete", at.query.queue) &&
         verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
   ];
@@ -66,7 +68,8 @@ export default {
         el("code", name === "error" ? error_text(at.query.error) : at.query[name])]),
       " ", el("button.small", {onclick: () => refine({worker: "", queue: "", error: ""})}, "Show all")),
       (jobs > 0 || !is_whole) && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
-      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: `No ${states_of(at).slice().reverse().join(" or ")} jobs match.`}),
+      jobs > 0 && permission_note("retry", at.query.queue),
+      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: `No ${in_retry_order(at).join(" or ")} jobs match.`}),
       note("See also the errors of ", to("available jobs, as in dead-letter queues", ["errors"], {...at.query, state: "available"}), ", or of ",
         to("jobs that completed after a retry", ["errors"], {...at.query, state: "completed"}), "."),
       el("div.pages", {key: "loaded"}, note("Loaded at ", clock_text(at_ms), "."), el("button", {onclick: site.again}, "Refresh")),

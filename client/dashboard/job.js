@@ -1,6 +1,6 @@
 // The page for one job: its status, errors, payloads, history and actions.
-import {act, ask, bar, button, count, create_job, drop, el, facts, get, go, headline, lead_in, many, may, note, now, quiet, read_figure, report, section,
-  send, sign, site, span, table, to, until, when} from "./kit.js";
+import {act, ask, bar, button, count, create_job, drop, el, facts, get, go, headline, lead_in, many, may, note, now, quiet, read_figure, report,
+  return_to, section, send, sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
 import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
@@ -146,12 +146,13 @@ function change(job) {
 }
 
 async function rerun(job) {
-  const made = await report("A copy of the job was enqueued.", create_job(["jobs", job.id, "rerun"]));
+  const place = job.moved_from ? ` in the dead-letter queue ${job.queue}` : "";
+  const made = await report(`A copy of the job was enqueued${place}.`, create_job(["jobs", job.id, "rerun"]));
   if (made) go(["jobs", made.id]);
 }
 
 const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS, ["jobs", job.id],
-  () => go(["jobs"], {state: job.state}));
+  () => return_to("jobs", {state: job.state}));
 
 function buttons(job) {
   const put = (text, onclick, kind) => button(text, onclick, {on: job.queue, class: kind});

@@ -1,6 +1,6 @@
 // The page for one queue: its status, job counts, charts, workers and settings.
-import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, go, lead_in, many, now, pause_button, quiet, read_figure,
-  section, send, span, to} from "./kit.js";
+import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, lead_in, many, now, pause_button, quiet, read_figure,
+  return_to, section, send, span, to} from "./kit.js";
 import {duration_chart, rate_chart} from "./chart.js";
 import {enqueue_button} from "./enqueue.js";
 import {groups_of, load_groups} from "./groups.js";
@@ -77,7 +77,7 @@ function change(queue) {
 }
 
 const remove = (queue) => drop(`Delete queue ${queue.name}?`, "Delete", "The queue is empty. Its settings are deleted permanently.", ["queues", queue.name],
-  () => go(["queues"]));
+  () => return_to("queues"));
 
 function state_of(queue) {
   const waits = queue.oldest_available_ms ? `The oldest job has waited for ${brief(now() - queue.oldest_available_ms)}.` : "No jobs are waiting.";

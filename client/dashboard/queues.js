@@ -70,9 +70,10 @@ export default {
   title: () => "Queues",
   load: async (at, signal) => add_causes(await load_queues(signal), signal),
   view(at, queues) {
+    const total = site.cluster?.queues ?? queues.length;
     return [
-      queues.length > 0 && lead_in(many(site.cluster.queues, "queue"),
-        site.cluster.queues > SHOWN_MAX && `. Showing the first ${count(SHOWN_MAX)} by name` + (site.cluster.queues > SEARCHED_MAX ? "" : ", plus all paused queues"), "."),
+      queues.length > 0 && lead_in(many(total, "queue"),
+        total > SHOWN_MAX && `. Showing the first ${count(SHOWN_MAX)} by name` + (total > SEARCHED_MAX ? "" : ", plus all paused queues"), "."),
       at.query.paused && el("p", {key: "paused"}, "Only paused queues", el("button.plain", {onclick: () => refine({paused: ""})}, "Show all")),
       table({label: "Queues", columns: COLUMNS, rows: at.query.paused ? queues.filter((queue) => queue.paused) : queues, sort: at.query.sort || "Queue",
         on_sort: (sort) => refine({sort}), empty: at.query.paused ? "No queues are paused." : "There are no queues yet. A queue is created when its first job is enqueued."}),

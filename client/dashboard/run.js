@@ -1,6 +1,8 @@
-// Bulk actions on all jobs that match a filter. An action runs in short steps, so it can handle millions of jobs. Its progress is
-// saved in sessionStorage, so the user can continue after a reload.
-import {ask, count, el, error_text, find_members, get, headline, many, note, quiet, say, send, short, site, STATES} from "./kit.js";
+// Bulk actions on selected jobs, or on all jobs that match a filter. An action by filter runs in short steps, so it can handle millions
+// of jobs. Its progress is saved in sessionStorage, so the user can continue after a reload.
+import {ask, count, el, error_text, find_members, get, get_all, headline, many, missing_permission, note, queues_in_scope, quiet, say, send,
+  short, site, STATES} from "./kit.js";
+import {plan_steps} from "./order.js";
 import {unwrap_previews} from "./preview.js";
 
 const SAFE_TO_DELETE = 100; // To delete more jobs than this, the user must type their number.
@@ -14,12 +16,39 @@ const VERBS = {
   change: {title: "Run now", doing: "Rescheduling", done: "rescheduled"},
 };
 
-export function say_outcome({verb, done, refused, detail}) {
-  say(`${many(done, "job was", "jobs were")} ${VERBS[verb].done}.` + (refused ? ` ${many(refused, "was", "were")} rejected: ${detail}` : ""), refused > 0);
+function say_outcome({verb, done, refused, detail}, missing = "") {
+  const rejections = refused ? ` ${many(refused, "was", "were")} rejected${missing ? ". " + missing : ": " + detail}` : "";
+  say(`${many(done, "job was", "jobs were")} ${VERBS[verb].done}.` + rejections, refused > 0);
 }
 
-// The current action, or null: {verb, wheres, extra, total, done, refused, detail, next, goes, stops}. `wheres` has one filter per
-// state. `goes` is true while the action runs, and `stops` ends it after the current step.
+const reload_permissions = async () => Object.assign(site, {me: await get(["whoami"])});
+
+// Applies an action to the jobs of some rows, and shows the outcome. Throws an error if the user has to repeat the action.
+export async function apply_to_rows(verb, rows, extra) {
+  const [steps] = await Promise.all([plan_steps(verb, rows), reload_permissions()]);
+  const missing = missing_permission(verb, steps.flat().map((job) => job.queue));
+  if (missing) throw new Error(`No job was ${VERBS[verb].done}. ${missing}`);
+  const rejected = [];
+  for (const step of steps) {
+    const {jobs} = await send("POST", ["jobs", verb], {jobs: step.map(({id}) => ({id, ...extra}))});
+    // The next step could unblock a job that this step has failed to cancel.
+    const failure = step !== steps.at(-1) && jobs.find((row) => row.status === 429 || row.status >= 500);
+    if (failure) throw new Error(`The action was interrupted, so repeat it: ${failure.detail || failure.title}`);
+    rejected.push(...jobs.filter((row) => row.type));
+  }
+  say_outcome({verb, done: rows.length - rejected.length, refused: rejected.length, detail: rejected[0]?.detail || rejected[0]?.title});
+}
+
+// Returns the missing permission that explains a run's rejections, or "". The node reports a forbidden job as not found.
+async function explain_rejections({verb, refused, detail}, queue) {
+  if (!refused || !detail?.startsWith("no job has")) return "";
+  await reload_permissions();
+  return missing_permission(verb, queues_in_scope(queue, queue ? [] : await get_all(["queues"])));
+}
+
+// The current action, or null: {verb, wheres, is_combined, extra, total, done, refused, detail, next, goes, stops}. `wheres` has one
+// filter per state, and `is_combined` sends them as one request. `goes` is true while the action runs, and `stops` ends it after the
+// current step.
 let run = JSON.parse(sessionStorage.getItem("run"));
 if (run) run.goes = run.stops = false;
 
@@ -28,15 +57,21 @@ function keep() {
   site.redraw();
 }
 
+function body_of({next, wheres, is_combined, extra}) {
+  if (next) return {next};
+  return {where: {...wheres[0], ...is_combined && {state: undefined, states: wheres.map(({state}) => state)}}, ...extra};
+}
+
 function take(mine, step) {
+  const [{queue}] = mine.wheres;
   mine.done += step.done;
   mine.refused += step.refused;
   mine.detail = step.detail || mine.detail;
   mine.next = step.next;
-  if (!step.more) mine.wheres.shift();
+  if (!step.more) mine.wheres.splice(0, mine.is_combined ? Infinity : 1);
   if (mine.wheres.length > 0 || run !== mine) return;
   run = null;
-  say_outcome(mine);
+  explain_rejections(mine, queue).catch(() => "").then((missing) => say_outcome(mine, missing));
 }
 
 async function go_on() {
@@ -44,11 +79,15 @@ async function go_on() {
   mine.goes = true;
   keep();
   while (run === mine && !mine.stops) {
-    const body = mine.next ? {next: mine.next} : {where: mine.wheres[0], ...mine.extra};
+    const body = body_of(mine);
     let step;
     try {
       step = await send("POST", ["jobs", mine.verb], body, {run_ms: STEP_MS});
     } catch (error) {
+      if (body.where?.states && error.status === 400) { // The feature level is below 8. An older node names no field.
+        mine.is_combined = false;
+        continue;
+      }
       mine.detail = error.message;
       mine.stops = mine.stops || ![0, 503, 504].includes(error.status); // Temporary errors are retried.
       keep();
@@ -105,7 +144,8 @@ export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: 
   quiet(job.errors.length ? headline(job.errors[job.errors.length - 1].reason) : job.args_start || short(job.id)))));
 
 // Asks for confirmation and starts a bulk action. A dry run with the same filters counts the jobs. `wheres` is one filter, or an
-// array with one filter per state. `warning` is extra text for the dialog.
+// array of filters that differ only in their state, in an order that is safe for separate requests.
+// `warning` is extra text for the dialog.
 export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
   let counted = false;
@@ -168,5 +208,5 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const is_sure = await ask(options);
   is_over = true;
-  if (is_sure) begin({verb, wheres: filters, extra, total, done: 0, refused: 0, next: null});
+  if (is_sure) begin({verb, wheres: filters, is_combined: filters.length > 1, extra, total, done: 0, refused: 0, next: null});
 }

@@ -1,7 +1,7 @@
 // State and helpers that all pages share: the latest cluster data, permission checks, buttons, icons and small layout elements.
 import {el} from "./dom.js";
 import {is_led} from "./problems.js";
-import {link} from "./place.js";
+import {go, link} from "./place.js";
 import {get, send} from "./api.js";
 
 export const site = {
@@ -11,6 +11,7 @@ export const site = {
   history: null, // The last response of GET /v1/history.
   tasks: [], // The rows of GET /v1/tasks for the last five minutes.
   metrics: {}, // The last response of GET /metrics, as parsed by problems.js.
+  list: null, // The location of the last list that the user opened.
   has_users: true,
   problems: [], // See problems.js.
   lost_ms: 0, // When this node stopped responding, or 0 if it responds.
@@ -74,11 +75,23 @@ const JOB_PAGES = ["jobs", "errors", "schedules", "batches", "events"];
 export const may_open = (path, query) => !JOB_PAGES.includes(path[0]) || !only_monitors(query?.queue);
 export const allowed_link = (path, query) => may_open(path, query) && link(path, query);
 
-// Returns true if the user may apply `action` to the jobs of `queue`, or to all visible jobs if `queue` is not given.
-export function may_apply(action, queue) {
-  const verb = ["retry", "cancel"].includes(action) ? "operate" : "manage";
-  return may(verb, queue) && (Boolean(queue) || site.queues.every(({name}) => may(verb, name) || only_monitors(name)));
+const permission_for = (action) => (["retry", "cancel"].includes(action) ? "operate" : "manage");
+
+// Returns the names of the queues that an action by filter can reach.
+export const queues_in_scope = (queue, all = site.queues) => (queue ? [queue] : all.map(({name}) => name).filter((name) => !only_monitors(name)));
+
+// Returns a sentence that names a permission that `action` needs on one of `queues`, or "" if none is missing.
+export function missing_permission(action, queues) {
+  const queue = queues.find((name) => !may(permission_for(action), name));
+  return queue ? `You lack the ${permission_for(action)} permission on queue ${queue}.` : "";
 }
+
+// Returns true if the user may apply `action` to the jobs of `queue`, or to all visible jobs if `queue` is not given.
+export const may_apply = (action, queue) => may(permission_for(action), queue) && !missing_permission(action, queues_in_scope(queue));
+
+// Explains why a bulk action is hidden from a user who may apply it to other queues.
+export const permission_note = (action, queue) => may(permission_for(action)) && !may_apply(action, queue) &&
+  el("p.quiet", {key: "permission"}, missing_permission(action, queues_in_scope(queue)), " Bulk actions that need it are hidden.");
 
 // The second click of a double click must not repeat a change, or press a button that has just appeared under the pointer.
 export const is_first_click = (event) => event.detail < 2;
@@ -95,6 +108,9 @@ export function button(text, onclick, {needs = "manage", on, whom, ...props} = {
 // Pagination for simple lists, with 1,000 rows per page.
 export const load_list = (name) => (at, signal) => get([name], {limit: 1000, cursor: at.query.cursor}, signal);
 export const next_page = (page, {cursor}) => cursor && el("div.pages", to("Next page", [page], {cursor}, "button"));
+
+// Opens a list with the filters that the user left it with, or with `query` if the user came from elsewhere.
+export const return_to = (page, query) => go([page], site.list?.path[0] === page ? site.list.query : query);
 
 // Shortens an id to its last digits. The first digits are a timestamp, so they are often the same.
 export const short = (id) => "…" + id.slice(-8);

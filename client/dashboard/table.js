@@ -8,7 +8,7 @@ import {el} from "./dom.js";
 //   rows        the data; key(row) identifies a row that has neither `id` nor `name`
 //   sort        the title of the sort column, with a leading "-" for descending order; on_sort(sort) reports a change
 //   empty       the text to show if there are no rows
-//   picked      a Set of selected keys, which enables selection; also requires on_pick(keys, is_picked) and name(row)
+//   picked      a Map of selected keys, which enables selection; also requires on_pick(keys, is_picked) and name(row)
 //   below(row)  the content under an expanded row
 const row_key = (row) => row.id || row.name;
 

@@ -35,6 +35,7 @@
     PART(keys, "keys.js", SCRIPT)           \
     PART(kit, "kit.js", SCRIPT)             \
     PART(now, "now.js", SCRIPT)             \
+    PART(order, "order.js", SCRIPT)         \
     PART(place, "place.js", SCRIPT)         \
     PART(poll, "poll.js", SCRIPT)           \
     PART(preview, "preview.js", SCRIPT)     \

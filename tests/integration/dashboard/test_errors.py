@@ -33,3 +33,6 @@ class ErrorsTest(BrowserTest):
         self.check("errors-dead-letters")
         self.open(FLEET, "jobs/" + job)
         self.until_text("kathikon queues redrive")
+        self.addCleanup(self.browser.get, "about:blank")
+        self.button("Copy and edit").click()
+        self.assertEqual(self.find("dialog [name=queue]").get_property("value"), "letters")

@@ -38,6 +38,27 @@ class FrameworksTest(BrowserTest):
         self.open(FLEET, "queues/celery")
         self.until_text("the default if a native worker fails a job")
 
+    def test_a_list_fetches_each_envelope_once(self):
+        url = sqs("CreateQueue", QueueName="envelopes")["QueueUrl"]
+        self.addCleanup(sqs, "DeleteQueue", QueueUrl=url)
+        self.addCleanup(self.browser.get, "about:blank")
+        padding = {"trace": "é" * 200}
+        laravel = {**padding, "displayName": "Charge", "job": "call", "data": {"command": 'O:6:"Charge":1:{s:4:"card";s:6:"visa-1";}'}}
+        celery = {**padding, "body": "", "headers": {"task": TASK, "argsrepr": ARGUMENTS}, "properties": {}}
+        rails = {**padding, "job_class": "MailJob", "arguments": ["welcome"]}
+        sqs("SendMessage", QueueUrl=url, MessageBody=json.dumps(laravel))
+        unlabelled = {"worker": "envelopes", "meta_text": '{"sqs":{"sender":"ada"}}', "args_text": base64.b64encode(json.dumps(celery).encode()).decode()}
+        jobs = [unlabelled, {"worker": "MailJob", "args_text": json.dumps(rails, ensure_ascii=False)}, {"worker": "large", "args": padding}]
+        ask(FLEET, "POST", "jobs", [{**job, "queue": "envelopes"} for job in jobs])
+        self.open(FLEET, "jobs?queue=envelopes")
+        for words in "visa-1", ARGUMENTS, '["welcome"]':
+            self.assertIn(words, self.text())
+        self.js("const real = fetch; window.urls = ''; window.fetch = (url, options) => (urls += url, real(url, options))")
+        ask(FLEET, "POST", "jobs", {"worker": "large", "queue": "envelopes", "args": {"newer": padding}})
+        self.button("Refresh").click()
+        self.until_text("newer")
+        self.assertNotIn("payloads=text", self.js("return urls"))
+
     def test_the_errors_of_one_task_lead_only_to_its_jobs(self):
         url = sqs("CreateQueue", QueueName="sqs-reports")["QueueUrl"]
         self.addCleanup(sqs, "DeleteQueue", QueueUrl=url)

@@ -71,7 +71,7 @@ class TruthTest(BrowserTest):
         self.open(BUSY, "errors?worker=letter")
         self.until_text("7 jobs, 1 error.")
         self.button("Retry…").click()
-        self.until(lambda: "7 jobs" in self.dialog() and "discarded or retryable" in self.dialog())
+        self.until(lambda: "7 jobs" in self.dialog() and "retryable or discarded" in self.dialog())
         self.find("dialog button[type=submit]").click()
         self.until(lambda: self.counts("letter") == {"available": 7})
         self.until_text("No retryable or discarded jobs match.")
