@@ -35,6 +35,7 @@ if ARGV.first == "again"
   puts "three keys, enqueued by two packages: jobs=#{Kathikon.client.queue("keys")["counts"]["available"]}"
 else
   %w[untraced traced].each { |key| enqueue(key) }
+  puts "a traced keyed job, enqueued again: #{enqueue("traced")}"
   system({ "RUBYLIB" => File.expand_path("../../../../client/ruby/lib", __dir__) }, RbConfig.ruby, __FILE__, "again", exception: true)
   Kathikon::Worker.new(queues: ["keys"]).start do
     %w[untraced traced added].each { |key| puts "the #{key} keyed job: #{Kathikon.client.result(Kathikon::NewJob.id_of(key))}" }
