@@ -59,6 +59,17 @@ class StatesTest(ApiTest):
         self.assertEqual(self.finish("cancel", first), (1, 0))
         self.assertEqual(self.show(selected)["state"], "cancelled")
 
+    def test_a_job_that_is_retried_or_moved_in_during_the_action_stays(self):
+        for verb in "cancel", "delete":
+            retried, moved = self.make(), self.make(queue=self.queue + ".other")
+            first = self.start(verb, WAITING)
+            self.pass_cutoff()
+            self.good(post(f"/v1/jobs/{retried}/cancel"))
+            self.good(post(f"/v1/jobs/{retried}/retry"))
+            self.good(post("/v1/jobs/change", {"jobs": [{"id": moved, "queue": self.queue}]}))
+            self.finish(verb, first)
+            self.assertEqual([self.show(job)["state"] for job in (retried, moved)], ["available"] * 2, verb)
+
     def test_a_cleanup_outside_the_states_runs(self):
         self.make()
         job = self.claim()[0]
