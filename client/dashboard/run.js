@@ -57,6 +57,7 @@ function keep() {
   site.redraw();
 }
 
+// Returns the next request's body. It has `states` even for one state, because the node otherwise gives up its order in a long scan.
 function body_of({next, wheres, is_combined, extra}) {
   if (next) return {next};
   return {where: {...wheres[0], ...is_combined && {state: undefined, states: wheres.map(({state}) => state)}}, ...extra};
@@ -208,5 +209,5 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const is_sure = await ask(options);
   is_over = true;
-  if (is_sure) begin({verb, wheres: filters, is_combined: filters.length > 1, extra, total, done: 0, refused: 0, next: null});
+  if (is_sure) begin({verb, wheres: filters, is_combined: true, extra, total, done: 0, refused: 0, next: null});
 }

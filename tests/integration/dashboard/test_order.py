@@ -103,6 +103,12 @@ class OrderTest(BrowserTest):
             self.assertEqual([where.get("state") or where["states"] for where in filters], expected)
             self.assertEqual([self.run_next(), self.run_next()], [head, discarded])
 
+    def test_a_cancel_of_one_state_asks_for_the_safe_order(self):
+        self.enqueue(after=[self.enqueue(schedule_in_ms=HOUR_MS)], if_failed="run")
+        self.open(DESK, "jobs?state=scheduled&queue=" + self.queue)
+        self.button("Cancel all 2 jobs…").click()
+        self.assertEqual(self.apply("Cancel 2 jobs", "2 jobs were cancelled")[0], {"where": {"queue": self.queue, "states": ["scheduled"]}})
+
     def test_a_missing_permission_is_named(self):
         def allow(queue):
             ask(DESK, "PUT", "users/teller", {"rights": ["inspect:*", "manage:" + queue]})
