@@ -82,6 +82,24 @@ void table_time(struct table *table, uint64_t ms)
                is_exact ? time_text(ms, exact) : relative_text(ms, table->now_ms, relative));
 }
 
+/* Appends a cell and returns true if @args are those of Action Mailer. The mailer goes last, because a
+ * narrow column would otherwise look the same for every email. */
+static bool table_mail(struct table *table, const struct kth_bytes *args)
+{
+    char text[2 * ARGS_WIDTH + 4];
+    char mailer[64];
+    char action[64];
+    int start = 0;
+    int names = sscanf(sanitize_text(args, sizeof text - 4, text),
+                       "[\"%63[^\"]\", \"%63[^\"]\", \"deliver_now%*[!\"], {\"%*[a-z]\": %n",
+                       mailer, action, &start);
+    if (names != 2 || start == 0) return false;
+    int end = (int)strlen(text);
+    if (strcmp(text + end - 2, "}]") == 0) end -= 2;
+    table_cell(table, "%s %.*s (%s)", action, end - start, text + start, mailer);
+    return true;
+}
+
 void table_args(struct table *table, const struct kth_job *job)
 {
     struct envelope envelope;
@@ -93,7 +111,9 @@ void table_args(struct table *table, const struct kth_job *job)
     envelope_init(&envelope, slice_of(job->options.data, job->options.size),
                   slice_of(args.data, args.size));
     if (envelope.args.size > 0) args = (struct kth_bytes){envelope.args.data, envelope.args.size};
-    table_bytes(table, args.size == 0 ? &(struct kth_bytes){"-", 1} : &args, ARGS_WIDTH);
+    if (envelope.args.size == 0 || output_columns() == 0 || !table_mail(table, &args)) {
+        table_bytes(table, args.size == 0 ? &(struct kth_bytes){"-", 1} : &args, ARGS_WIDTH);
+    }
     envelope_release(&envelope);
 }
 

@@ -36,6 +36,10 @@ for command in search running 'jobs --queue apps --state executing'; do
     matches "$row" <out || fail "$command does not show $row: $(cat out)"
   done
 done
+quietly kathikon enqueue ActionMailer::MailDeliveryJob --queue mailers \
+  --args '{"job_class":"ActionMailer::MailDeliveryJob","arguments":["UserMailer","invoice","deliver_now",{"args":[7]}]}'
+on_terminal 80 search --queue mailers
+expect_text out 'invoice [7'
 exits 0 '{"job_class":"Mail"' search
 passed "only a terminal shows the arguments inside a framework's envelope"
 
