@@ -136,7 +136,8 @@ static void search_print(const struct search *search)
         table_task(&table, &job, KTH_WORKER_NAME_MAX);
         table_time(&table, job_since_ms(&job));
         table_args(&table, &job);
-        table_bytes(&table, &(struct kth_bytes){error.data, error.size}, 80);
+        table_bytes(&table, &(struct kth_bytes){error.data, error.size},
+                    output_columns() == 0 ? 80 : KTH_SEARCH_TEXT_MAX);
     }
     rows_print(search, &table);
 }

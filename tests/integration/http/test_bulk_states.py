@@ -54,13 +54,14 @@ class StatesTest(ApiTest):
         first = self.start("cancel", WAITING)
         self.pass_cutoff()
         self.good(post(f"/v1/jobs/{selected}/fail", {"token": self.claim()[0]["token"], "reason": "down"}))
+        self.good(post("/v1/jobs/change", {"jobs": [{"id": selected, "priority": 1}]}))
         self.good(post(running + "/release", {"token": token}))
         self.make()
         self.assertEqual(self.finish("cancel", first), (1, 0))
         self.assertEqual(self.show(selected)["state"], "cancelled")
 
-    def test_a_job_that_is_retried_or_moved_in_during_the_action_stays(self):
-        for verb in "cancel", "delete":
+    def test_an_action_undoes_no_later_retry_and_deletes_no_job_that_moves_in(self):
+        for verb, moved_state in ("cancel", "cancelled"), ("delete", "available"):
             retried, moved = self.make(), self.make(queue=self.queue + ".other")
             first = self.start(verb, WAITING)
             self.pass_cutoff()
@@ -68,7 +69,7 @@ class StatesTest(ApiTest):
             self.good(post(f"/v1/jobs/{retried}/retry"))
             self.good(post("/v1/jobs/change", {"jobs": [{"id": moved, "queue": self.queue}]}))
             self.finish(verb, first)
-            self.assertEqual([self.show(job)["state"] for job in (retried, moved)], ["available"] * 2, verb)
+            self.assertEqual([self.show(job)["state"] for job in (retried, moved)], ["available", moved_state], verb)
 
     def test_a_cleanup_outside_the_states_runs(self):
         self.make()

@@ -360,10 +360,11 @@ class Json(unittest.TestCase):
         for body in ("deposit", "withdrawal"):
             self.send(body, MessageGroupId="account")
         self.receive(VisibilityTimeout=3600)
-        waiting = self.sqs.start(*self.sqs.prepare("ReceiveMessage", {"QueueUrl": self.url, "WaitTimeSeconds": 1}))
+        waiting = self.sqs.start(*self.sqs.prepare("ReceiveMessage", {"QueueUrl": self.url, "WaitTimeSeconds": 20}))
         self.assertEqual(self.counts(), [1, 1, 0])
         self.sqs.PurgeQueue(QueueUrl=self.url)
-        self.assertFalse(self.sqs.finish(waiting, "ReceiveMessage").get("Messages"))
+        self.send("later", MessageGroupId="other")  # Ends the wait.
+        self.assertNotIn("withdrawal", [message["Body"] for message in self.sqs.finish(waiting, "ReceiveMessage").get("Messages", [])])
 
     def test_a_purge_and_a_delete_continue_after_their_client_disconnects(self):
         for action, is_done in (("PurgeQueue", lambda: self.counts() == [0, 0, 0]),

@@ -38,7 +38,7 @@ all_are_up() { [ "$(grep -o 'sqs/node. is [A-Za-z]*' haproxy.log | tac | sort -u
 within 30 all_are_up || fail "HAProxy does not use every node: $(tail -n 5 haproxy.log)"
 follower=$(($(cluster_leader "$nodes") % 3 + 1))
 kill -STOP "${node_pid[a/$follower]}"
-is_down() { ! all_are_up; }
+is_down() { grep "sqs/node$follower is " haproxy.log | tail -n 1 | matches DOWN; }
 within 30 is_down || fail 'HAProxy does not notice the frozen follower'
 touch stop
 has_exited() { ! kill -0 "$client" 2>/dev/null; }
