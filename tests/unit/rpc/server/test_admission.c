@@ -133,24 +133,46 @@ TEST(a_follower_clears_the_flag_while_the_leader_may_be_older)
     check_unordered_forwarding("1234");
 }
 
-TEST(renewals_overtake_everything_but_the_opening_of_their_session)
+static void open_session(struct client *client, uint64_t id)
+{
+    struct buffer command;
+    buffer_init(&command, 1024);
+    command_encode_session_open(&command, &(struct command_session_open){.session = {{1}}});
+    client_request(client, id, 0, buffer_slice(&command));
+    buffer_release(&command);
+}
+
+TEST(a_control_poll_and_the_next_heartbeat_overtake_in_order)
+{
+    struct client *client = overload(LEADER, 0);
+    open_session(client, 4);
+    client_request(client, 5, 0, command_heartbeat_bytes(0));
+    RIG_WAIT(stats_of(LEADER).requests == 5);
+    rig.nodes[LEADER].echo = true;
+    expect_results(client, 1, 2);
+    expect_results(client, 4, 5);
+    expect_results(client, 3, 3);
+}
+
+TEST(renewals_overtake_everything_but_the_end_of_their_session)
 {
     struct client *client = overload(LEADER, 0);
     struct buffer command;
     buffer_init(&command, 1024);
-    command_encode_session_open(&command, &(struct command_session_open){.session = {{1}}});
+    command_encode_session_end(&command, &(struct command_session_end){.session = {{1}}});
     client_request(client, 4, 0, buffer_slice(&command));
-    client_request(client, 5, 0, command_heartbeat_bytes(0)); /* That session's heartbeat. */
-    client_heartbeat(client, 6, 0);
+    open_session(client, 5);
+    client_request(client, 6, 0, command_heartbeat_bytes(0)); /* That session's heartbeat. */
+    client_heartbeat(client, 7, 0);
     buffer_clear(&command);
     command_encode_extend(&command, &(struct command_extend){.id = {{1}}, .token = 1});
-    client_request(client, 7, 0, buffer_slice(&command));
+    client_request(client, 8, 0, buffer_slice(&command));
     buffer_release(&command);
-    RIG_WAIT(stats_of(LEADER).requests == 7);
+    RIG_WAIT(stats_of(LEADER).requests == 8);
     rig.nodes[LEADER].echo = true;
     expect_results(client, 1, 2);
-    expect_results(client, 6, 7);
-    expect_results(client, 3, 5);
+    expect_results(client, 7, 8);
+    expect_results(client, 3, 6);
 }
 
 TEST(a_held_command_that_times_out_has_no_effect)
