@@ -1,6 +1,6 @@
 /* worker.c - Creates, runs and shuts down a worker. The caller's thread claims jobs, one thread
- * sends heartbeats, and the other threads run handlers. All of them share one client handle, so
- * their requests are pipelined on one connection. */
+ * sends heartbeats, one does maintenance, and the other threads run handlers. All of them share one
+ * client handle, so their requests are pipelined on one connection. */
 #include <kathikon/worker.h>
 
 #include <pthread.h>
@@ -88,6 +88,7 @@ static void init_lock(struct kth_worker *worker)
     (void)pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
     (void)pthread_mutex_init(&worker->lock, NULL);
     (void)pthread_cond_init(&worker->ready, &clock);
+    (void)pthread_cond_init(&worker->closed, &clock);
     (void)pthread_cond_init(&worker->changed, &clock);
     (void)pthread_condattr_destroy(&clock);
 }
@@ -137,6 +138,8 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
         free(worker);
         return status;
     }
+    /* A heartbeat must not queue, even if every task has a request in flight. */
+    worker->client->engine.calls.sent_limit = 2 * WORKER_TASKS_MAX;
     worker_watchdog_init(&worker->watchdog, options);
     init_lock(worker);
     ring_init(&worker->tasks_free);
@@ -224,6 +227,7 @@ static enum kth_status start_threads(struct kth_worker *worker)
 {
     bool good = true;
     (void)pthread_mutex_lock(&worker->lock);
+    worker->beat_at_ms = os_now_ms();
     while (good && worker->thread_count < worker->concurrency) {
         good = worker_add_thread(worker);
     }
@@ -233,6 +237,10 @@ static enum kth_status start_threads(struct kth_worker *worker)
         return worker_fail(worker, KTH_ERR_NOMEM, "cannot start the heartbeat thread");
     }
     worker->heartbeat_started = true;
+    if (pthread_create(&worker->maintenance_thread, NULL, worker_maintenance_thread, worker) != 0) {
+        return worker_fail(worker, KTH_ERR_NOMEM, "cannot start the maintenance thread");
+    }
+    worker->maintenance_started = true;
     return KTH_OK;
 }
 
@@ -322,10 +330,13 @@ void kth_worker_close(struct kth_worker *worker)
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         if (worker->tasks[i].state != TASK_FREE) worker_free_task(worker, &worker->tasks[i]);
     }
+    (void)pthread_cond_signal(&worker->closed);
+    if (worker->maintenance_started) (void)pthread_join(worker->maintenance_thread, NULL);
     if (worker->heartbeat_started) (void)pthread_join(worker->heartbeat_thread, NULL);
     worker_watchdog_release(&worker->watchdog, true);
     kth_client_close(worker->client, WORKER_FINAL_REPORT_MS);
     (void)pthread_cond_destroy(&worker->ready);
+    (void)pthread_cond_destroy(&worker->closed);
     (void)pthread_cond_destroy(&worker->changed);
     (void)pthread_mutex_destroy(&worker->lock);
     free(worker);

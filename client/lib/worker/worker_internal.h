@@ -4,7 +4,8 @@
  * - worker_claim.c runs the claim loop, and starts the claimed jobs.
  * - worker_send.c sends claims, and open_claims.c decides how many claims overlap.
  * - worker_task.c runs handlers and reports their outcomes.
- * - worker_heartbeat.c renews leases, releases jobs and follows control requests.
+ * - worker_heartbeat.c renews leases.
+ * - worker_maintenance.c handles time limits, progress, releases and control requests.
  * - worker_watchdog.c starts the watchdog process.
  * - worker_state.c has the shared helpers for errors, logging and waiting.
  *
@@ -33,6 +34,7 @@
 /* Each handler slot needs two tasks: one for the running job, and one for the previous job while
  * its outcome is being reported. */
 #define WORKER_TASKS_MAX       (2 * WORKER_CONCURRENCY_MAX)
+#define WORKER_TICK_MS         100u  /* Interval for checking leases and time limits. */
 #define WORKER_RETRY_MS        200u  /* Retry delay while the cluster is unreachable. */
 #define WORKER_FINAL_REPORT_MS 2000u /* Time for final reports after the grace period. */
 /* The worker gives up after this long if the cluster keeps rejecting its requests, or if all of its
@@ -191,6 +193,7 @@ struct kth_worker {
     struct fork_guard fork_guard; /* The process that runs the worker's threads. */
     pthread_mutex_t lock;
     pthread_cond_t ready;   /* Signaled when a task is ready for a thread. */
+    pthread_cond_t closed;  /* Signaled when the heartbeat thread may exit. */
     pthread_cond_t changed; /* Signaled on any other change. */
     struct ring tasks_free;
     struct ring tasks_ready;         /* In FIFO order. */
@@ -199,6 +202,7 @@ struct kth_worker {
     bool over;                       /* Tells the threads to exit. Locked. */
     bool started;
     bool heartbeat_started; /* heartbeat_thread is running. */
+    bool maintenance_started;
     bool weighted;
     uint32_t busy;       /* Slots in use. Locked. */
     uint32_t open;       /* Tasks that are not in TASK_FREE. Locked. */
@@ -219,10 +223,12 @@ struct kth_worker {
     void *listener_data;
     /* When the worker last logged that the cluster is unreachable. */
     atomic_uint_fast64_t logged_at_ms;
-    uint64_t control_polled_ms; /* When control requests were last polled. Heartbeat thread only. */
+    uint64_t control_polled_ms; /* The last poll for control requests. Maintenance thread only. */
+    uint64_t beat_at_ms;        /* When the last successful heartbeat was sent. Locked. */
     size_t handler_count;
     size_t queue_count;
     pthread_t heartbeat_thread;
+    pthread_t maintenance_thread;
     uint16_t weights[KTH_CLAIM_QUEUES_MAX];
     const char *queues[KTH_CLAIM_QUEUES_MAX];
     char queue_names[KTH_CLAIM_QUEUES_MAX][KTH_QUEUE_NAME_MAX + 1];
@@ -302,8 +308,11 @@ void worker_update_leases(struct kth_worker *worker, uint64_t sent_at_ms,
 uint32_t worker_heartbeat_interval_ms(uint32_t open, uint32_t lease_shortest_ms,
                                       uint32_t session_ttl_ms);
 
-/* Runs the heartbeat thread, which renews leases and enforces time limits. */
+/* Runs the heartbeat thread, which renews leases. */
 void *worker_heartbeat_thread(void *argument);
+
+/* Runs the maintenance thread, which sends all other background requests. */
+void *worker_maintenance_thread(void *argument);
 
 /* Returns true if a report that ended with @status should be retried. The lease token ensures that
  * the report counts only once. */
@@ -327,7 +336,7 @@ void worker_watchdog_update(struct kth_worker *worker);
 /* Tells the watchdog to exit without failing any job. */
 void worker_watchdog_dismiss(struct worker_watchdog *watchdog);
 
-/* Reaps exited children, and returns true if none is left. Called by the heartbeat thread, and
+/* Reaps exited children, and returns true if none is left. Called by the maintenance thread, and
  * later by the thread that closes the worker. */
 bool worker_watchdog_reap(struct worker_watchdog *watchdog);
 

@@ -25,6 +25,7 @@ from .tls import TlsFiles
 from .transport import Transport
 
 POLL_INTERVAL = 0.5  # interval between checks that the worker is alive
+HELPER_CHECK_INTERVAL = 0.05  # interval between checks for a due heartbeat while another request is in flight
 RESPONSE_TIMEOUT_MIN, RESPONSE_TIMEOUT_MAX = 1.0, 4.0  # within these bounds, the timeout is the heartbeat interval
 KILL_ROUNDS_MAX = 100  # how many times to look for process groups that started while a session was being killed
 BLOCKED_WARN = 5.0  # warn when the worker has been blocked for this long
@@ -131,6 +132,8 @@ class PoolKeeper(threading.Thread):
         self.awaiting_since: float | None = None  # when the message that awaits a reply was sent
         self.sent_at = self.polled_at = self.renewed_at = 0.0
         self.wish: str | None = None  # the session's latest control request
+        self.helper = threading.Thread()  # see follow_up()
+        self.helper_errors: deque[dict[str, str]] = deque(maxlen=1)  # a message for the worker
 
     def run(self) -> None:
         self.send(ready=True)
@@ -146,6 +149,8 @@ class PoolKeeper(threading.Thread):
                 time.sleep(POLL_INTERVAL)  # the heartbeat stays overdue, so the loop does not wait
             else:
                 self.heartbeat()
+        if self.helper.is_alive():  # a late poll would reopen the session
+            self.helper.join()
         self.report_exit()
         self.transport.close()
 
@@ -175,19 +180,41 @@ class PoolKeeper(threading.Thread):
             jobs = self.call("POST", f"/v1/sessions/{session}/heartbeat")["jobs"]  # first, because a poll would reopen an expired session
             self.renewed_at = now
             # After a stop request, a poll could reopen the session that the worker has just closed.
-            if now >= self.polled_at + self.keeper.ask and self.wish != "stop":
-                content = self.call("PUT", f"/v1/sessions/{session}", self.worker["who"])
-                self.polled_at, self.wish = now, content.get("wish")
-                if content["number"] != self.worker["number"]:
-                    return self.send(over=session)
-            if self.awaiting_since is not None:
-                self.handle_blocked(now - self.awaiting_since, jobs)
-            self.send(at=now, jobs=jobs, wish=self.wish)
+            polls = now >= self.polled_at + self.keeper.ask and self.wish != "stop"
+            if not self.helper.is_alive() and (polls or self.awaiting_since is not None):
+                self.helper = threading.Thread(target=self.follow_up, args=(self.worker, now, jobs, polls), daemon=True)
+                try:
+                    self.helper.start()
+                except RuntimeError:  # the process is at its thread limit
+                    self.helper.run()
+            while self.helper.is_alive() and time.monotonic() < self.due():
+                self.helper.join(HELPER_CHECK_INTERVAL)
+                if self.inbox:  # a new job may have a shorter lease
+                    self.receive(self.inbox.pop())
+            if self.helper_errors:
+                self.send(**self.helper_errors.pop())
+            elif session == self.worker.get("session"):
+                self.send(at=now, jobs=jobs, wish=self.wish)
         except (errors.NotFound, errors.Conflict):
             self.send(over=session)
         except (errors.Error, ValueError) as error:  # ValueError: the response is not valid JSON
             self.sent_at = now - max(0.0, self.worker["every"] - 1)  # retry in one second
             self.send(trouble=str(error))
+
+    def follow_up(self, worker: dict[str, Any], now: float, jobs: list[dict[str, Any]], polls: bool) -> None:
+        """Send the requests that follow a heartbeat. Runs in the helper thread, so that they cannot delay the next heartbeat."""
+        try:
+            if polls:
+                content = self.call("PUT", f"/v1/sessions/{worker['session']}", worker["who"])
+                if content["number"] != worker["number"]:
+                    return self.helper_errors.append({"over": worker["session"]})
+                self.polled_at, self.wish = now, content.get("wish")
+            if (since := self.awaiting_since) is not None:
+                self.handle_blocked(now - since, jobs)
+        except (errors.NotFound, errors.Conflict):
+            self.helper_errors.append({"over": worker["session"]})
+        except (errors.Error, ValueError) as error:
+            self.helper_errors.append({"trouble": str(error)})
 
     def handle_blocked(self, blocked_for: float, jobs: list[dict[str, Any]]) -> None:
         """Enforce time limits for a blocked worker, and warn or fail its jobs if it stays blocked."""

@@ -113,14 +113,33 @@ class KeeperTest(unittest.TestCase):
         self.assertEqual((self.failed(), self.paths()[-1]), ([], "/v1/sessions/s"))
 
     def test_after_a_stop_request_it_does_not_reopen_the_session(self):
-        self.node.answers.insert(1, (200, {"number": 1, "wish": "stop"}))  # after the heartbeat
+        self.node.answers[:] = [(200, {"jobs": JOBS, "number": 1, "wish": "stop"})] * 500
         self.keeper.ask = 0.02
+        self.until(lambda: self.tell() or self.hear()["wish"])
         for _ in range(3):
             self.tell()
             self.assertEqual(self.hear()["wish"], "stop")
         paths = self.paths()
         self.end()
         self.assertEqual(paths.count("/v1/sessions/s"), 1)
+
+    def test_a_stalled_poll_delays_no_heartbeat(self):
+        pool, stalled, resume = self.keeper.pools[0], threading.Event(), threading.Event()
+        self.addCleanup(self.end)
+        self.addCleanup(resume.set)
+        call = pool.call
+
+        def stall_polls(method, *rest):
+            if method != "PUT":
+                return call(method, *rest)
+            stalled.set()
+            resume.wait()
+            return {"number": 1}
+        pool.call, self.keeper.ask = stall_polls, 0.02
+        self.tell()
+        self.until(stalled.is_set)
+        before = len(self.paths())
+        self.until(lambda: len(self.paths()) >= before + 3)
 
     def test_its_transport_gets_the_access_token_and_the_cluster_id_of_the_worker(self):
         self.addCleanup(self.end)

@@ -29,7 +29,7 @@ class WatchdogTest < Minitest::Test
 
   # The worker has said this, and has been held up since then for so long.
   def after(held_up, **words)
-    worker = { session: "5", number: 1, every: 1.0, ends: false, groups: [], limits: [], **words }
+    worker = { session: "5", number: 1, every: 20.0, ends: false, groups: [], limits: [], **words }
     @watchdog.send(:receive, worker.transform_keys(&:to_s))
     @watchdog.instance_variable_set(:@awaiting_since, held_up && (Kathikon.now - held_up))
   end
@@ -51,6 +51,21 @@ class WatchdogTest < Minitest::Test
       assert_equal "stop", @message[:wish]
     end
     assert_equal %w[POST PUT POST], methods
+  end
+
+  def test_a_stalled_poll_delays_no_heartbeat
+    methods, resume = [], Queue.new
+    Kathikon::Transport.recorder = lambda do |method, *|
+      resume.pop if method == "PUT"
+      methods << method
+      { "jobs" => [], "number" => 1 }
+    end
+    after(nil, every: 0.01)
+    @watchdog.instance_variable_set(:@polled_at, Kathikon.now - 20)
+    Thread.new { 3.times { @watchdog.send(:heartbeat) } }.join(60)
+    resume.close
+    @watchdog.send(:clean_up_after_worker)
+    assert_equal %w[POST POST POST PUT POST DELETE], methods
   end
 
   def test_it_starts_after_a_deploy_has_removed_the_gem

@@ -8,6 +8,7 @@ import signal
 import subprocess
 from pathlib import Path
 
+from holds import Holds
 from nodes import BUILD, ELECTION_MS, FACTOR, HERE, PATIENCE, cluster, environment, within
 from proxy import Proxy
 
@@ -198,6 +199,13 @@ class Run:
 
             if not await within(PATIENCE, have_passed):
                 raise AssertionError("the worker's heartbeats do not reach the node")
+        elif step == "heartbeats overtake":
+
+            async def have_overtaken() -> bool:
+                return not proxy.holds.missing()
+
+            if not await within(PATIENCE, have_overtaken):
+                raise AssertionError(f"heartbeats wait for these requests: {proxy.holds.missing()}")
         elif step == "no claims":
             if not await within(PATIENCE, self.leaves_a_job):
                 raise AssertionError("the worker goes on claiming")
@@ -303,6 +311,7 @@ class Run:
             return not fault or proxy.audit.fault
 
         async with Proxy(self.node.http, self.node.port, self.row.get("http", []), self.row.get("raw"), self.row.get("trickle")) as proxy:
+            proxy.holds = Holds(self.row.get("held", {}))
             await self.prepare()
             worker = self.start(proxy)
             try:

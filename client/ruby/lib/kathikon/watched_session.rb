@@ -9,6 +9,7 @@ module Kathikon
   # reply means that the worker is blocked. All durations are in seconds.
   class WatchedSession
     PAUSE = 0.5 # between checks on a suspended worker, and between tries of the crash report
+    HELPER_CHECK = 0.05 # between checks for a due heartbeat while another request is in flight
     REQUEST_TIMEOUT = 4.0 # longest timeout for a request
     BLOCKED_WARNING = 5.0 # warn when the worker has been blocked for this long
     BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
@@ -19,7 +20,7 @@ module Kathikon
     # The block sends a message to the pool.
     def initialize(parent, control_interval, settings, &send)
       @parent, @control_interval, @send, @worker, @sent_at, @polled_at = parent, control_interval, send, {}, 0.0, 0.0
-      @lock, @changed = Mutex.new, ConditionVariable.new
+      @lock, @changed, @helper_errors = Mutex.new, ConditionVariable.new, []
       @transport = Transport.new(Settings.new(**settings, environment: {}), self)
     end
 
@@ -48,10 +49,14 @@ module Kathikon
     def await_change
       @lock.synchronize do
         @changed.wait(@lock, (due - Kathikon.now).clamp(0.0, @control_interval)) unless @unread || @exited
-        receive(@unread) if @unread
-        @unread = nil
+        receive_unread
         !@exited
       end
+    end
+
+    def receive_unread
+      receive(@unread) if @unread
+      @unread = nil
     end
 
     def receive(worker)
@@ -79,18 +84,44 @@ module Kathikon
       jobs = call("POST", "#{session}/heartbeat")["jobs"] # first, because a poll would reopen an expired session
       @renewed_at, @tried_at = @sent_at, nil
       # After a stop request, a poll could reopen the session that the worker has just closed.
-      if @sent_at >= @polled_at + @control_interval && @wish != "stop"
-        response = call("PUT", session, @worker["who"])
-        @polled_at, @wish = @sent_at, response["wish"]
-        return send_to_worker(over: @worker["session"]) if response["number"] != @worker["number"]
-      end
-      enforce_limits(@sent_at - @awaiting_since, jobs) if @awaiting_since
-      send_to_worker(at: @sent_at, jobs: jobs, wish: @wish)
+      polls, id = @sent_at >= @polled_at + @control_interval && @wish != "stop", @worker["session"]
+      start_helper(@worker, @sent_at, jobs, polls) if !@helper&.alive? && (polls || @awaiting_since)
+      await_helper
+      return send_to_worker(@helper_errors.shift) if @helper_errors.any?
+      send_to_worker(at: @sent_at, jobs: jobs, wish: @wish) if id == @worker["session"]
     rescue NotFound, Conflict
       send_to_worker(over: @worker["session"])
     rescue StandardError => e
       @sent_at = Kathikon.now - [0, @worker["every"] - 1].max # retry in one second
       send_to_worker(trouble: e.message)
+    end
+
+    def start_helper(*arguments)
+      @helper = Thread.new { follow_up(*arguments) }
+    rescue ThreadError # the process is at its thread limit
+      follow_up(*arguments)
+    end
+
+    # Waits until the helper thread ends or a heartbeat is due. A new job may have a shorter lease.
+    def await_helper
+      while @helper&.alive? && Kathikon.now < due
+        @helper.join(HELPER_CHECK)
+        @lock.synchronize { receive_unread }
+      end
+    end
+
+    # Sends the requests that follow a heartbeat. Runs in the helper thread, so that they cannot delay the next heartbeat.
+    def follow_up(worker, sent_at, jobs, polls)
+      if polls
+        response = call("PUT", "/v1/sessions/#{worker["session"]}", worker["who"])
+        return @helper_errors << { over: worker["session"] } if response["number"] != worker["number"]
+        @polled_at, @wish = sent_at, response["wish"]
+      end
+      @awaiting_since&.then { |since| enforce_limits(sent_at - since, jobs) }
+    rescue NotFound, Conflict
+      @helper_errors << { over: worker["session"] }
+    rescue StandardError => e
+      @helper_errors << { trouble: e.message }
     end
 
     def enforce_limits(blocked_for, jobs)
@@ -104,6 +135,7 @@ module Kathikon
 
     def clean_up_after_worker
       @worker["groups"]&.each { |leader| Watchdog.kill_session(leader) }
+      @helper&.join # a late poll would reopen the session
       limit, session = Kathikon.now + CRASH_REPORT_LIMIT, "/v1/sessions/#{@worker["session"]}"
       return unless @worker["session"]
       begin

@@ -3,7 +3,7 @@ limits = %{hang: 1, "doomed-late": 1, "late-limited": 1, limited: String.to_inte
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
-           retry-past retry-far not-json too-large fill grow fan-out checkpoint steps caused
+           retry-past retry-far not-json too-large fill grow fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
            step-loop step-handled step-wrapped refund again late-limited child-error)a
 
@@ -84,6 +84,11 @@ defmodule Handlers do
     started()
     until(fn -> Kathikon.stopping?(job) end)
     IO.puts("checkpoint saved")
+  end
+
+  def perform(:progress, job) do
+    started()
+    until(fn -> Kathikon.progress(job, 50) == :ok and File.exists?(System.fetch_env!("STARTED") <> ".go") end)
   end
 
   def perform(:steps, job) do

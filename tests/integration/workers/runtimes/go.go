@@ -214,6 +214,14 @@ func main() {
 		time.Sleep(seconds("LONG")) // goroutines are preempted, so none can hold up the others
 		return nil, nil
 	})
+	handle("progress", func(ctx context.Context, _ none) (any, error) {
+		for started(os.Getpid()); ; time.Sleep(100 * time.Millisecond) {
+			kathikon.Current(ctx).Progress(50, "")
+			if _, err := os.Stat(os.Getenv("STARTED") + ".go"); err == nil {
+				return nil, nil
+			}
+		}
+	})
 	handle("slow", func(context.Context, none) (any, error) {
 		started(os.Getpid())
 		for ; ; time.Sleep(100 * time.Millisecond) {

@@ -60,12 +60,22 @@ static void hog(struct kth_task *task, void *data)
 static void slow(struct kth_task *task, void *data)
 {
     char go[4096];
-    (void)task;
+    bool reports = strcmp(kth_task_job(task)->worker, "progress") == 0;
     (void)data;
     (void)snprintf(go, sizeof go, "%s.go", getenv("STARTED"));
     started();
     while (access(go, F_OK) != 0) {
+        if (reports) kth_task_progress(task, 50, NULL);
         (void)usleep(100000);
+    }
+}
+
+static void steps(struct kth_task *task, void *data)
+{
+    (void)data;
+    started();
+    while (kth_task_save(task, "1", 1) != KTH_OK && !kth_task_lost(task)) {
+        (void)usleep(1000);
     }
 }
 
@@ -241,6 +251,8 @@ int main(void)
                     {"hang", hang, 1000},
                     {"hog", hog, 0},
                     {"slow", slow, 0},
+                    {"progress", slow, 0},
+                    {"steps", steps, 0},
                     {"wait", wait_told, 0},
                     {"program", program, 0},
                     {"exit", exit_thread, 0},
