@@ -58,3 +58,6 @@ export function cluster<Result>(test: (nodes: Nodes) => Promise<Result>, options
  * - `timeoutMs`: how long to wait for startup. Default: 30,000.
  */
 export function node(options?: {program?: string; settings?: string; timeoutMs?: number}): Promise<{url: string; stop(): Promise<void>}>;
+
+/** Like `node()`, but under `kathikon sandbox`, deletes the sandbox's data and uses its nodes and faults until `stop()`. */
+export function sandboxOrNode(): Promise<{url: string; stop(): Promise<void>}>;

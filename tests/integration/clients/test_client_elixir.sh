@@ -67,7 +67,8 @@ pages() {
   mkdir spool
   KATHIKON_SPOOL=$PWD/spool mix test test/isolation_test.exs && rm test/isolation_test.exs && rmdir spool || return 1
   tail -n +5 run.sh | bash -e >said 2>&1 || { cat said; return 1; }
-  uses_sandbox mix test --seed 0 || return 1 # In this order, the last test leaves a job.
+  cp "$root/tests/integration/clients/elixir/sandboxed.exs" test/sandboxed_test.exs
+  uses_sandbox mix test test/sandboxed_test.exs || return 1
   find "$package" | diff <(echo "$files") - || return 1
   ! grep -F 'warning' said && "$kathikon" show "$id" --json | jq -e '.state == "available" and .attempts == 0'
 }

@@ -33,7 +33,7 @@ recipes() {
 }
 
 pages() {
-  mkdir page && run_readme javascript page && uses_sandbox node page/test.mjs
+  mkdir page && run_readme javascript page && uses_sandbox node sandboxed.mjs
 }
 
 tls() {

@@ -34,7 +34,8 @@ tls() {
 }
 
 pages() {
-  mkdir "$scratch/page" && PATH=$package/exe:$PATH run_readme ruby "$scratch/page" && uses_sandbox ruby "$scratch/page/test_mail.rb"
+  mkdir "$scratch/page" && PATH=$package/exe:$PATH run_readme ruby "$scratch/page" &&
+    uses_sandbox ruby -w "$root/tests/integration/clients/ruby/sandboxed.rb"
 }
 
 # Two builds give the same bytes, and what they hold runs without this tree.

@@ -5,7 +5,7 @@ from datetime import datetime
 import pytest
 from collector import Collector
 from freezegun import freeze_time
-from kathikon import JobFailed, current, task
+from kathikon import Client, JobFailed, current, task
 
 calls = []
 
@@ -28,7 +28,7 @@ def year():
     return datetime.now().year
 
 
-@task("attempt")
+@task("attempt", queue="own", client=Client(os.environ.get("PRODUCTION_URL")))
 def attempt():
     return current().attempt
 

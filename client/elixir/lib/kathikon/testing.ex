@@ -7,7 +7,7 @@ defmodule Kathikon.Testing do
   error, other workers stay idle, and the spool is off. To test against the cluster that the
   environment names, set `config :kathikon, test_cluster: true`.
   """
-  alias Kathikon.{Client, Error, Job, Options, Recorder, Sandbox, Settings}
+  alias Kathikon.{Client, Error, HTTP, Job, Options, Recorder, Sandbox, Settings}
   alias Kathikon.Testing.Nodes
 
   @doc """
@@ -128,6 +128,28 @@ defmodule Kathikon.Testing do
     port = Port.open({:spawn_executable, "/bin/sh"}, args: ["-c", @script, program, directory])
     url = ready("#{directory}/log", port, 3000)
     Sandbox.add_nodes(Client.new(url: url).nodes, port)
+    url
+  end
+
+  @doc """
+  Like `node/1`, but under `kathikon sandbox`, deletes the sandbox's data and uses its nodes and
+  faults until the calling process exits.
+  """
+  @spec sandbox_or_node() :: String.t()
+  def sandbox_or_node do
+    case System.get_env("KATHIKON_SANDBOX", "") do
+      "" -> __MODULE__.node()
+      control -> use_sandbox(Client.new(url: control), System.fetch_env!("KATHIKON_URL"))
+    end
+  end
+
+  defp use_sandbox(control, url) do
+    case HTTP.request(control, hd(control.nodes), ["POST", "/reset", [], ""], [], 300_000) do
+      # The port only marks the lifetime of the calling process.
+      {:ok, 200, _, _, _} -> Sandbox.add_nodes(Client.new(url: url).nodes, Port.open({:spawn, "cat"}, []))
+      failure -> raise Error.new(:unavailable, "cannot reset the sandbox: #{inspect(failure)}")
+    end
+
     url
   end
 

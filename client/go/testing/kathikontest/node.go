@@ -3,6 +3,7 @@ package kathikontest
 import (
 	"bufio"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -69,4 +70,28 @@ func Node(t testing.TB) string {
 	}
 	t.Fatalf("timed out waiting for %s to start", program)
 	return ""
+}
+
+// SandboxOrNode is like [Node], but under "kathikon sandbox", it deletes the sandbox's data and
+// returns the sandbox's URL. Such tests must run serially and uncached: go test -p 1 -count 1.
+func SandboxOrNode(t testing.TB) string {
+	t.Helper()
+	sandbox, url := os.Getenv("KATHIKON_SANDBOX"), os.Getenv("KATHIKON_URL")
+	if sandbox == "" {
+		return Node(t)
+	}
+	if url == "" {
+		t.Fatal("KATHIKON_SANDBOX is set, but KATHIKON_URL is not")
+	}
+	os.Unsetenv("KATHIKON_SPOOL")
+	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Minute}
+	response, err := direct.Post(sandbox+"/reset", "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("cannot reset the sandbox: %s", response.Status)
+	}
+	return url
 }

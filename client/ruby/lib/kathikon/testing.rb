@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "net/http"
 require "tmpdir"
 require_relative "recorder"
 require_relative "sandbox"
@@ -49,6 +50,14 @@ module Kathikon
     # Like `node`, but starts three nodes and yields them as Nodes, which you can kill and restart. It
     # runs `kathikon sandbox` from the directory of $KATHIKOND, or from the PATH.
     def cluster(settings: "") = Nodes.open(settings) { |nodes| redirect(nodes.url) { yield nodes } }
+
+    # Like `node`, but under `kathikon sandbox`, deletes the sandbox's data and uses its nodes and faults instead.
+    def sandbox_or_node(&test)
+      return node(&test) if ENV.fetch("KATHIKON_SANDBOX", "").empty?
+      sandbox, url = URI(ENV.fetch("KATHIKON_SANDBOX")), ENV.fetch("KATHIKON_URL")
+      Net::HTTP.start(sandbox.hostname, sandbox.port, nil, read_timeout: 300) { |http| http.post("/reset", "", "Content-Type" => "text/plain").value }
+      redirect(url) { yield url }
+    end
 
     def redirect(url)
       outer, variables = Transport.override, %w[KATHIKON_URL KATHIKON_SPOOL].to_h { |name| [name, ENV[name]] }
