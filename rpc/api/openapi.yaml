@@ -3182,7 +3182,7 @@ components:
         deep: {type: boolean, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
         any_case: {type: boolean, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
         states: {type: array, items: {$ref: '#/components/schemas/State'},
-          description: 'One or more states, instead of `state`. Empty strings are then rejected. Requires feature level 8'}
+          description: 'One or more states, instead of `state`. Empty and null values are then rejected. Requires feature level 8'}
     Dry: {type: boolean, description: Count the matching jobs without changing them}
     Next:
       description: Continues a request that acts on all matching jobs

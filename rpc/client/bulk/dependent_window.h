@@ -5,8 +5,8 @@
  * Imported jobs can deviate from that order, so the caller must still check each dependency.
  *
  * A cancel needs the opposite order, because cancelling a job starts its cleanups. Siblings, which have
- * the same dependencies, stay oldest first, because a retry gives an ordered group the order of the
- * cancels. */
+ * the same dependencies, stay oldest first, because a retry without passes gives an ordered group the
+ * order of the cancels. */
 #ifndef KTH_RPC_CLIENT_BULK_DEPENDENT_WINDOW_H
 #define KTH_RPC_CLIENT_BULK_DEPENDENT_WINDOW_H
 

@@ -173,6 +173,16 @@ order=$(kathikon jobs --queue tree --state cancelled --json | jq -j '.jobs[].tag
 [ "$order" = 41230 ] || fail "the jobs were cancelled in the order $order"
 passed 'in an ordered group, a cancel also handles dependents first, and keeps the order of siblings'
 
+first=$(kathikon enqueue link --queue mixed --group g --group-ordered --args first)
+for rule in cancel run; do
+  quietly kathikon enqueue link --queue mixed --group g --group-ordered --args $rule --after "$first" --if-failed $rule
+done
+quietly kathikon cancel --queue mixed --yes
+quietly kathikon retry --queue mixed --state cancelled --yes
+quietly kathikon work --queue mixed --max-jobs 3 --exec 'xargs >>ran'
+[ "$(xargs <ran)" = 'first cancel run' ] || fail "the group ran in the order $(xargs <ran)"
+passed 'a cleanup that was cancelled first does not overtake its group after a retry'
+
 charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
 { kathikon cancel "$charge" && kathikon enqueue rival --queue charges --unique k; } >/dev/null || fail 'cancel'
 post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'

@@ -29,6 +29,7 @@ class StatesTest(ApiTest):
     def test_invalid_states_and_empty_values_change_nothing(self):
         job = self.make()
         for field, value in [*((key, "") for key in ("queue", "worker", "task", "tag", "group", "text", "error", "batch", "session")),
+                             ("tag", None),
                              *(("states", states) for states in ([], "available", ["available", "ready"], [None], [["available"]]))]:
             with self.subTest(field, value=value):
                 self.refused(post("/v1/jobs/cancel", {"where": {"queue": self.queue, "states": WAITING, field: value}}), 400, "invalid", field=field)
