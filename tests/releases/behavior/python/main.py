@@ -88,3 +88,5 @@ if since("0.5.0"):
     print(output(sys.executable, HERE / "embedded.py"), end="")
 if since("0.6.0"):
     print(output(sys.executable, HERE / "surveys.py"), end="")
+if since("0.7.0"):
+    print(output(sys.executable, HERE / "records.py"), end="")
