@@ -34,7 +34,8 @@ async function refresh(row) {
   const job = (row.group || row.after) && await read(["jobs", row.id]);
   if (!job) return row;
   const {state, queue, available_at_ms, history} = job;
-  return {...row, state, queue, available_at_ms, since_at_ms: history.at(-1)?.at_ms ?? row.since_at_ms, is_head: is_head(job)};
+  return {...row, state, queue, available_at_ms, since_at_ms: history.at(-1)?.at_ms ?? row.since_at_ms, is_head: is_head(job),
+    was_scheduled: history.at(-1)?.from === "scheduled"};
 }
 
 /** Maps the ids of ordered jobs to their order in the cluster's lists. Times cannot show it, because one write has one time. @param {Job[]} jobs */
@@ -95,6 +96,8 @@ export async function plan_steps(verb, rows) {
   if (verb === "cancel") return cancel_steps(jobs);
   // A retry must be one request, or a dependent would override a selected dependency that has failed again.
   const ids = new Set(jobs.map((job) => job.id));
-  const waits = (/** @type {Job} */ job) => verb === "retry" && job.after?.some((/** @type {string} */ id) => ids.has(id));
+  // A dependent that was cancelled while scheduled had no place in its group, so its enqueue order counts too.
+  const waits = (/** @type {Job} */ job) => verb === "retry" &&
+    job.after?.some((/** @type {string} */ id) => ids.has(id) || (job.was_scheduled && !job.is_head));
   return [[...jobs.filter((job) => !waits(job)), ...jobs.filter(waits).sort(oldest_first)]];
 }

@@ -85,6 +85,15 @@ class OrderTest(BrowserTest):
             self.until(lambda job=job: ask(DESK, "GET", "jobs/" + job)["state"] == "available")
             self.assertEqual(self.run_next(), job)
 
+    def test_a_cleanup_that_was_cancelled_first_keeps_its_place_in_a_retry(self):
+        root = self.enqueue()
+        dependents = [self.enqueue(after=[root], if_failed=rule, **ORDERED) for rule in ("cancel", "run")]
+        for job in reversed(dependents):
+            ask(DESK, "POST", f"jobs/{job}/cancel")
+        self.select_all("cancelled")
+        self.apply("Retry 2 selected", "2 jobs were retried")
+        self.assertEqual([self.run_next() for _ in range(3)], [root, *dependents])
+
     def test_scheduled_jobs_run_now_in_the_order_of_their_times(self):
         second, first, third = [self.enqueue(schedule_in_ms=hours * HOUR_MS, **ORDERED) for hours in (2, 1, 3)]
         self.select_all("scheduled")
