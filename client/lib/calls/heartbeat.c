@@ -83,8 +83,9 @@ static void encode_heartbeat(const struct kth_client *client, const struct kth_i
 
 /* Releases orphaned leases, which the session holds although no claim returned their jobs (see
  * claimed_set.h). Skips a session with a claim in flight, because that claim may still return those
- * jobs. */
-static void release_orphans(struct kth_client *client, struct beat *beat, uint64_t deadline_ms)
+ * jobs. If @has_orphans is not NULL, sets it instead of releasing the leases. */
+static void release_orphans(struct kth_client *client, struct beat *beat, uint64_t deadline_ms,
+                            _Atomic bool *has_orphans)
 {
     struct client_session *session = beat->session;
     size_t known = beat->list->count;
@@ -94,6 +95,10 @@ static void release_orphans(struct kth_client *client, struct beat *beat, uint64
     }
     bool mine = !session->busy && known < beat->list->count;
     session->may_have_orphans = session->busy && known < beat->list->count;
+    if (mine && has_orphans != NULL) {
+        atomic_store(has_orphans, true);
+        mine = false;
+    }
     if (mine) session->busy = true;
     shared_engine_unlock(&client->engine);
     if (!mine) return;
@@ -180,7 +185,8 @@ static enum kth_status begin_heartbeats(struct kth_client *client, struct beats 
                        "claim again to start a new session");
 }
 
-enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **list_out)
+enum kth_status client_heartbeat_run(struct kth_client *client, _Atomic bool *has_orphans,
+                                     struct kth_held_list **list_out)
 {
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
@@ -193,11 +199,17 @@ enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **
         status = client_fail(client, KTH_ERR_SESSION, "%s", beats->calls[0].message);
     }
     for (size_t i = 0; i < beats->count; i++) {
-        if (beats->of[i].list != NULL) release_orphans(client, &beats->of[i], deadline_ms);
+        struct beat *beat = &beats->of[i];
+        if (beat->list != NULL) release_orphans(client, beat, deadline_ms, has_orphans);
     }
     if (status == KTH_OK) status = join_lists(client, beats, list_out);
     beats_free(beats);
     return status;
+}
+
+enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **list_out)
+{
+    return client_heartbeat_run(client, NULL, list_out);
 }
 
 /* ---- Control requests ---- */

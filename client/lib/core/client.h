@@ -244,6 +244,11 @@ void client_session_claimed(struct client_session *session, enum kth_status stat
 void client_end_leases(struct kth_client *client, const struct kth_held *jobs, size_t count,
                        const char *reason, uint64_t deadline_ms);
 
+/* Implements kth_heartbeat(). If @has_orphans is not NULL, orphaned leases stay in the list, and the
+ * function sets *@has_orphans instead of releasing them. */
+enum kth_status client_heartbeat_run(struct kth_client *client, _Atomic bool *has_orphans,
+                                     struct kth_held_list **list_out);
+
 /* Implements kth_wish() after client_begin(). Sets *@heard_out if there is at least one session and
  * the request kept every session alive. */
 enum kth_status client_wish(struct kth_client *client, int *wish_out, bool *heard_out);

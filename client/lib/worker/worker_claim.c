@@ -282,16 +282,11 @@ static enum kth_status claim_with_session(struct kth_worker *worker)
  * in flight, so the heartbeat thread alone would renew those leases forever. */
 static void release_orphans(struct kth_worker *worker)
 {
-    struct kth_held_list *held = NULL;
     shared_engine_lock(&worker->client->engine);
     bool is_due = atomic_exchange(&worker_session(worker)->may_have_orphans, false);
     shared_engine_unlock(&worker->client->engine);
     /* The retry of a failed claim may still return the jobs. */
-    if (!is_due || worker->claimer.open.count > 0) return;
-    if (kth_heartbeat(worker->client, &held) == KTH_ERR_SESSION) {
-        worker_update_leases(worker, os_now_ms(), NULL);
-    }
-    kth_held_list_free(held);
+    if (is_due && worker->claimer.open.count == 0) worker_release_orphans(worker);
 }
 
 static enum kth_status claim_until_stopped(struct kth_worker *worker)

@@ -203,6 +203,7 @@ struct kth_worker {
     bool started;
     bool heartbeat_started; /* heartbeat_thread is running. */
     bool maintenance_started;
+    _Atomic bool has_orphans; /* A heartbeat found leases for the maintenance thread to release. */
     bool weighted;
     uint32_t busy;       /* Slots in use. Locked. */
     uint32_t open;       /* Tasks that are not in TASK_FREE. Locked. */
@@ -320,6 +321,9 @@ bool worker_is_retryable(enum kth_status status);
 
 /* Queues @job for release, so that another worker can run it. The caller holds the lock. */
 void worker_queue_release(struct kth_worker *worker, const struct kth_claimed *job);
+
+/* Sends an extra heartbeat, and releases the leases that no claim returned (see claimed_set.h). */
+void worker_release_orphans(struct kth_worker *worker);
 
 /* Prepares the watchdog's environment from the worker's @options. */
 void worker_watchdog_init(struct worker_watchdog *watchdog,

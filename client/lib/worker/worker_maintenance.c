@@ -162,6 +162,16 @@ static void send_releases(struct kth_worker *worker)
     free(calls);
 }
 
+void worker_release_orphans(struct kth_worker *worker)
+{
+    struct kth_held_list *held = NULL;
+    uint64_t sent_at_ms = os_now_ms();
+    if (kth_heartbeat(worker->client, &held) == KTH_ERR_SESSION) {
+        worker_update_leases(worker, sent_at_ms, NULL);
+    }
+    kth_held_list_free(held);
+}
+
 /* ---- Control requests: kathikon workers quiet, kathikon workers stop ---- */
 
 /* Periodically polls for the operator's control request (quiet or stop) and obeys it. The poll
@@ -216,6 +226,7 @@ void *worker_maintenance_thread(void *argument)
         bool over = worker->over && worker->open == 0;
         (void)pthread_mutex_unlock(&worker->lock);
         if (over) return NULL;
+        if (atomic_exchange(&worker->has_orphans, false)) worker_release_orphans(worker);
         /* Send one report at a time, so that many reports do not delay the work above. */
         if (os_now_ms() >= progress_due_ms && !send_progress(worker, &progress_at)) {
             progress_at = 0;

@@ -758,4 +758,17 @@ TEST(a_lease_that_no_claim_returned_is_released_while_the_worker_keeps_claiming)
     stop(KTH_OK);
 }
 
+TEST(a_stalled_release_of_such_a_lease_delays_no_heartbeat)
+{
+    bench.node.lease_ms = 3000; /* The release times out only after a whole lease. */
+    bench.node.silent_once = true;
+    kth_id_new(&bench.node.ids[bench.node.given++]);
+    begin(2, 1); /* Without a free slot, the claiming thread releases nothing. */
+    start(patient, 0);
+    wait_for(&bench.node.released, 1);
+    bool lost = atomic_load(&bench.log.lost);
+    stop(KTH_OK);
+    assert_false(lost);
+}
+
 EACH_TEST_WITH(setup, teardown)
