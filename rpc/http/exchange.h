@@ -126,6 +126,10 @@ void exchange_respond_stream(struct exchange *exchange, unsigned status, const c
                              enum exchange_more (*more)(struct exchange *exchange,
                                                         struct buffer *to));
 
+/* Makes the server look for a hangup before it sends a deferred response, so that fewer responses
+ * to disconnected clients count as succeeded. Call this no later than in the body's callback. */
+void exchange_check_hangup(struct exchange *exchange);
+
 /* Returns true if the whole response was written to the socket, and its status is 2xx. Call this
  * from on_end. */
 bool exchange_has_succeeded(const struct exchange *exchange);

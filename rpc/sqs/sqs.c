@@ -113,6 +113,10 @@ static bool begin(struct api_protocol *protocol, struct api_request *http)
     request->protocol = protocol_of(http->exchange);
     request->action_name = target_of(http->exchange);
     request->action = sqs_action_find(request->action_name);
+    /* Any request of the Query protocol may be a receive, because its action is in the body. */
+    if (request->protocol == SQS_QUERY || request->action->handler == sqs_receive) {
+        exchange_check_hangup(http->exchange);
+    }
     /* Any web page can make a browser send a GET, and the check of the origin lets a GET pass. */
     if (is_post(http->exchange) && !exchange_next_query_param(http->exchange, &at, &name, &value)) {
         sqs_authenticate(request);

@@ -74,6 +74,13 @@ static void on_body(struct exchange *exchange, struct slice bytes)
     exchange_respond(exchange, 200, "application/octet-stream", &body);
 }
 
+static void keep_after_body(struct exchange *exchange, struct slice bytes)
+{
+    (void)bytes;
+    if (strcmp(exchange_path(exchange), "/claim") == 0) exchange_check_hangup(exchange);
+    keep(exchange);
+}
+
 static bool on_piece(struct exchange *exchange, struct slice piece)
 {
     if (piece.size == 0) {
@@ -147,6 +154,8 @@ static void on_request(void *context, struct exchange *exchange)
         answer(exchange, 200, "now");
     } else if (strcmp(path, "/wait") == 0) {
         keep(exchange);
+    } else if (strcmp(path, "/commit") == 0 || strcmp(path, "/claim") == 0) {
+        exchange_read_body(exchange, bytes_max(exchange), keep_after_body);
     } else if (strcmp(path, "/long") == 0) {
         if (exchange_reserve_wait_slot(exchange)) {
             keep(exchange);
@@ -187,6 +196,7 @@ static void on_end(struct exchange *exchange)
     assert_ptr_equal(exchange_data(exchange), &owner);
     forget(exchange);
     owner.overs++;
+    if (exchange_has_succeeded(exchange)) owner.successes++;
 }
 
 static bool is_urgent(void *context, const struct exchange *exchange)

@@ -3,6 +3,7 @@
  *   /now       responds immediately
  *   /late      responds after its deadline
  *   /wait      is held in owner.waiting
+ *   /commit    the same, after reading the body; /claim also checks for a hangup
  *   /long      the same for a long poll; responds 503 if none is allowed
  *   /text      copies the argument `text` to the header X-Text
  *   /urgent    responds immediately as an urgent request; /urgent/take is an urgent /take
@@ -25,6 +26,7 @@ struct owner {
     struct http *http;
     unsigned requests;
     unsigned overs;
+    unsigned successes;
     unsigned bodies;
     unsigned pieces;
     uint64_t streamed;                           /* bytes */

@@ -1,4 +1,5 @@
 /* test_daemons.c - Tests a server whose connections need several libmicrohttpd daemons. */
+#include <poll.h>
 #include <sys/socket.h>
 
 #include "rpc/http/connection.h"
@@ -188,6 +189,106 @@ TEST(a_sweep_skips_a_long_poll_until_its_deadline_is_near)
         expect(guest_hear(client), 504, NULL);
         owner.http->unpark_ms = 0;
     }
+}
+
+/* ---- Held requests ---- */
+
+#define BODY   HEAD "Content-Length: 1\r\n\r\nx"
+#define COMMIT "POST /commit" BODY
+
+/* Starts a server without sweeps, and returns a client whose request is held. Another client, which
+ * is idle, is clients[0]. */
+static struct guest *start_holding(bool is_tls)
+{
+    owner_start(NULL, is_tls ? papers.node : NULL);
+    assert_int_equal(uv_timer_stop(&owner.http->sweep), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        clients[i] = is_tls ? guest_open_tls(papers.anybody) : guest_open();
+        guest_say(clients[i], "GET /now" HEAD "\r\n");
+        expect(guest_hear(clients[i]), 200, "now");
+    }
+    guest_expect_rest();
+    guest_say(clients[1], COMMIT);
+    owner_until_waiting(1);
+    assert_true(owner.waiting[0]->is_held);
+    return clients[1];
+}
+
+static bool none_is_held(void)
+{
+    return owner.http->daemons->held_count == 0;
+}
+
+TEST(held_requests_are_answered_in_order_before_and_after_their_suspension)
+{
+    for (unsigned is_tls = 0; is_tls < 2; is_tls++) {
+        if (is_tls) owner_stop();
+        struct guest *client = start_holding(is_tls);
+        guest_say(client, COMMIT "GET /now" HEAD "\r\n" COMMIT);
+        guest_expect_rest();
+        owner_answer_one();
+        expect(guest_hear(client), 200, "at last");
+        owner_until_waiting(1);
+        guest_until(none_is_held);
+        owner_answer_one();
+        expect(guest_hear(client), 200, "at last");
+        expect(guest_hear(client), 200, "now");
+        owner_until_waiting(1); /* The stop must end this request. */
+    }
+}
+
+TEST(a_head_that_needs_several_reads_is_served_beside_a_held_request)
+{
+    static char head[15000];
+    (void)start_holding(false);
+    (void)snprintf(head, sizeof head, "GET /now" HEAD "Padding: %014000d\r\n\r\n", 0);
+    guest_say(clients[0], head);
+    expect(guest_hear(clients[0]), 200, "now");
+}
+
+TEST(a_stalled_upload_beside_a_held_request_costs_no_cpu)
+{
+    (void)start_holding(true);
+    assert_int_equal(uv_timer_stop(&owner.http->daemons->hold), 0);
+    guest_say(clients[0], "POST /take" HEAD "Content-Length: 2\r\n\r\nx");
+    guest_until(none_is_held);
+    guest_expect_rest();
+    guest_say(clients[0], "y");
+    expect(guest_hear(clients[0]), 200, "xy");
+}
+
+TEST(a_reset_ends_a_held_request)
+{
+    const struct linger reset = {.l_onoff = 1};
+    struct guest *client = start_holding(false);
+    assert_int_equal(uv_timer_stop(&owner.http->daemons->hold), 0);
+    assert_int_equal(setsockopt(client->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+    guest_close(client);
+    owner_until_waiting(0);
+    assert_true(none_is_held());
+    assert_int_equal(owner.http->daemons->active_count, 0);
+}
+
+static bool one_is_connected(void)
+{
+    return owner.http->connection_count == 1;
+}
+
+TEST(a_claim_does_not_succeed_after_a_hangup)
+{
+    struct guest *client = start_holding(false);
+    owner_answer_one();
+    expect(guest_hear(client), 200, "at last");
+    guest_say(client, "POST /claim" BODY);
+    owner_until_waiting(1);
+    unsigned successes = owner.successes;
+    struct pollfd hangup = {.fd = owner.waiting[0]->connection->fd, .events = POLLIN};
+    /* This imitates the close of a distant client, whose reset arrives only after the response. */
+    assert_int_equal(shutdown(client->fd, SHUT_WR), 0);
+    assert_int_equal(poll(&hangup, 1, 60000), 1);
+    owner_answer_one();
+    guest_until(one_is_connected);
+    assert_int_equal(owner.successes, successes);
 }
 
 static int create_certificates(void **state)

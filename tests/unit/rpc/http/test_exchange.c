@@ -146,6 +146,23 @@ TEST(every_answer_keeps_browsers_at_bay)
                         "default-src 'none'; frame-ancestors 'none'");
 }
 
+TEST(only_a_json_post_gets_fewer_browser_headers)
+{
+    static const char *const requests[] = {
+        "POST /now" HEAD "Content-Type: application/json\r\n\r\n",
+        "POST /now" HEAD "Content-Type: application/x-amz-json-1.0\r\n\r\n",
+        "POST /now" HEAD "Content-Type: text/plain; application/json\r\n\r\n",
+        "POST /now" HEAD "\r\n",
+        "GET /now" HEAD "Content-Type: application/json\r\n\r\n",
+    };
+    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
+        const struct answer *answer = guest_ask(requests[i]);
+        assert_string_equal(answer_header(answer, "Cache-Control"), "no-store");
+        assert_string_equal(answer_header(answer, "X-Content-Type-Options"), "nosniff");
+        assert_int_equal(answer_header(answer, "Content-Security-Policy") == NULL, i < 2);
+    }
+}
+
 TEST(text_of_users_cannot_end_a_header)
 {
     const struct answer *answer =
