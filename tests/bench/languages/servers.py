@@ -53,13 +53,13 @@ def process(command, **options):
 
 
 class Cluster:
-    """Three nodes with default settings. The packages talk to the two followers, and libkathikon talks to the leader."""
+    """Three nodes with default settings. The packages talk to the two followers, or to the leader as libkathikon does."""
 
-    def __init__(self, stack):
+    def __init__(self, stack, at_leader=False):
         nodes = stack.enter_context(harness.Cluster(3, new_session=True))
         self.processes, self.leader = [node.process for node in nodes], nodes.leader()
-        self.followers = [node for node in nodes if node is not self.leader]
-        self.environment = {"KATHIKON_URL": ",".join(node.url for node in self.followers)}
+        self.contacts = [node for node in nodes if (node is self.leader) == at_leader]
+        self.environment = {"KATHIKON_URL": ",".join(node.url for node in self.contacts)}
 
     def status(self):
         return self.leader.call("GET", "/v1/cluster")
@@ -71,8 +71,8 @@ class Cluster:
         return self.status()["completed_total"]
 
     def requests(self):
-        """Returns the commands that the followers have received. Each HTTP request of the benchmark is one command."""
-        pages = (node.call("GET", "/metrics") for node in self.followers)
+        """Returns the commands that the packages' nodes have received. Each HTTP request of the benchmark is one command."""
+        pages = (node.call("GET", "/metrics") for node in self.contacts)
         return sum(int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", page)[1]) for page in pages)
 
     def fill(self, count):

@@ -56,12 +56,13 @@ def driver(language, tree):
 class Subject:
     """A driver and its server. A subclass starts the load, and defines jobs(), the counter that measure() reads."""
 
-    def __init__(self, stack, language, system):
+    def __init__(self, stack, row, system):
         tree = ROOT
         if system not in ("kathikon", *Redis.LISTS):
             tree, system = earlier_tree(system), "kathikon"
-        self.stack, self.system, self.command = stack, system, [*driver(language, tree), system]
-        self.server = Cluster(stack) if system == "kathikon" else Redis(stack, system)
+        self.stack, self.system, self.command = stack, system, [*driver(row.language, tree), system]
+        at_leader = row.peer == "libkathikon" and row.concurrency == 1
+        self.server = Cluster(stack, at_leader) if system == "kathikon" else Redis(stack, system)
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
         self.environment = {"NODE_PATH": str(CACHE / "node_modules"), **inherited, **self.server.environment,
                             "PYTHONPATH": str(tree / "client/python"), "RUBYLIB": str(tree / "client/ruby/lib")}
@@ -116,7 +117,7 @@ class Subject:
 
 class Producer(Subject):
     def __init__(self, stack, row, system):
-        super().__init__(stack, row.language, system)
+        super().__init__(stack, row, system)
         self.start("enqueue", row.concurrency)
         self.await_first_job(0)
 
@@ -128,11 +129,11 @@ class Worker(Subject):
     """A worker that drains a backlog. The backlog is refilled between slices."""
 
     def __init__(self, stack, row, system):
-        super().__init__(stack, row.language, system)
+        super().__init__(stack, row, system)
         self.rate = 1000  # The highest rate so far, in jobs per second.
         self.refill(2)
         before = self.jobs()
-        self.start("work", row.concurrency, row.prefetch if self.system == "kathikon" else 0)
+        self.start("work", row.concurrency, row.prefetch if self.system == "kathikon" else 0, *([row.job_ms] if row.job_ms else []))
         self.await_first_job(before)
 
     def jobs(self):
@@ -172,7 +173,7 @@ class Latency(Subject):
     """An idle worker that prints each job's latency, and a producer that pauses for 5 ms between jobs."""
 
     def __init__(self, stack, row, system):
-        super().__init__(stack, row.language, system)
+        super().__init__(stack, row, system)
         self.output = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-")), "latencies")
         self.start("work", row.concurrency, 0, stdout=stack.enter_context(self.output.open("wb")))
         self.start("pace")

@@ -16,6 +16,10 @@ def print_title(*cells):
 def describe(line):
     if line["load"] == "latency":
         return "Enqueue to start (p50)"
+    if line["job_ms"]:
+        return f"Worker, concurrency {line['concurrency']}, {line['job_ms']} ms jobs"
+    if line["concurrency"] == 1 and line["peer"] == "libkathikon":
+        return "Enqueue, 1 caller at the leader"
     if line["load"] == "enqueue":
         return "Enqueue, 1 caller" if line["concurrency"] == 1 else f"Enqueue, {line['concurrency']} callers"
     return f"Worker, concurrency {line['concurrency']}" + (f", `prefetch` {line['prefetch']}" if line["prefetch"] else "")
@@ -54,6 +58,7 @@ def print_published(lines):
 
 def print_headline_rows(lines: list[dict]) -> None:
     for line in lines:
-        if line["row"] in ("javascript-work-100", "ruby-work-25", "python-work-100"):
-            print_row(f"One worker, concurrency {line['concurrency']}", NAMES[line["language"]],
+        if line["row"] in ("javascript-work-4", "javascript-work-100", "ruby-work-4", "ruby-work-25", "python-work-100"):
+            note = " (the default)" if line["concurrency"] == 4 else ""
+            print_row(f"One worker, concurrency {line['concurrency']}{note}", NAMES[line["language"]],
                       f"{value(line, 'ours')} ({line['ratio']:.1f} times {NAMES[line['peer']]})")

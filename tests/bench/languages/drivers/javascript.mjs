@@ -5,12 +5,13 @@ import process from "node:process";
 import {setTimeout as sleep} from "node:timers/promises";
 
 const [system, mode, ...numbers] = process.argv.slice(2);
-const [count, prefetch] = numbers.map(Number);
+const [count, prefetch, jobMs] = numbers.map(Number);
 const queue = "bench";
 const pad = "x".repeat(84);
 const nowMs = () => Number(process.hrtime.bigint()) / 1e6;
 
 async function noop({t}) {
+  if (jobMs > 0) await sleep(jobMs);
   if (t > 0) writeSync(1, `${nowMs() - t}\n`);
 }
 

@@ -5,12 +5,14 @@ import threading
 import time
 
 SYSTEM, MODE, *NUMBERS = sys.argv[1:]
-COUNT, PREFETCH = [*map(int, NUMBERS), 0, 0][:2]
+COUNT, PREFETCH, JOB_MS = [*map(int, NUMBERS), 0, 0, 0][:3]
 QUEUE = "bench"
 PAD = "x" * 84
 
 
 def noop(t, pad):
+    if JOB_MS:
+        time.sleep(JOB_MS / 1000)
     if t:
         os.write(1, f"{1000 * (time.monotonic() - t)}\n".encode())
 
@@ -29,7 +31,7 @@ else:
     from celery import Celery
 
     app = Celery(broker=f"redis://127.0.0.1:{os.environ['REDIS_PORT']}")
-    app.conf.update(task_ignore_result=True, task_default_queue=QUEUE, worker_prefetch_multiplier=64,
+    app.conf.update(task_ignore_result=True, task_default_queue=QUEUE, worker_prefetch_multiplier=4 if JOB_MS else 64,
                     worker_enable_remote_control=False, worker_redirect_stdouts=False)
     task = app.task(name="noop")(noop)
 
@@ -44,8 +46,8 @@ else:
     def work():
         os.environ["C_FORCE_ROOT"] = "1"
         sys.stderr = open(os.devnull, "w", encoding="utf-8")
-        app.worker_main(["-q", "worker", "-P", "solo", "-c", "1", "-l", "error", "--without-gossip", "--without-mingle",
-                         "--without-heartbeat"])
+        pool = ["-P", "prefork", "-c", str(COUNT)] if JOB_MS else ["-P", "solo", "-c", "1"]
+        app.worker_main(["-q", "worker", *pool, "-l", "error", "--without-gossip", "--without-mingle", "--without-heartbeat"])
 
 
 def flood():
