@@ -47,6 +47,13 @@ static void report_forwarding(const struct node_health *health)
     }
 }
 
+static void let_voters_catch_up(const struct node_health *health)
+{
+    const struct replica *replica = health->service->replica;
+    if (health->server == NULL || replica == NULL) return;
+    if (replica_awaits_voter(replica)) server_pause_flood(health->server);
+}
+
 static void explain(const struct node_health *health, enum readiness state,
                     char text_out[READINESS_TEXT_SIZE])
 {
@@ -67,6 +74,7 @@ void node_health_run(struct node_health *health, struct log *log, uint64_t mono_
     if (mono_ms < health->check_ms || health->stopping) return;
     health->check_ms = mono_ms + CHECK_MS;
     report_forwarding(health);
+    let_voters_catch_up(health);
     http_watch_run(&health->http, log, mono_ms);
     enum readiness state = judge(health);
     if (state == health->logged) return;

@@ -80,6 +80,9 @@ void server_stats(const struct server *server, struct server_stats *stats_out);
 /* Tries the leader's client port, so that an idle node also learns whether forwarding fails. */
 void server_probe_leader(struct server *server);
 
+/* Briefly holds back a flood of large commands. See gate_pause(). */
+void server_pause_flood(struct server *server);
+
 /* Notifies the server of a leader change, so that it retries or fails the requests that are waiting
  * for the leader. */
 void server_leader_changed(struct server *server);

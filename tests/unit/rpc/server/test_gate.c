@@ -275,6 +275,97 @@ TEST(the_window_recovers_after_the_leader_has_moved_far_away)
     assert_in_range(seen.goodput_percent, 90, 105);
 }
 
+TEST(the_window_recovers_after_a_change_to_a_very_distant_leader)
+{
+    world.bytes_per_ms = 15000;
+    add_callers(CALLERS_MAX, (struct caller){.size = 50000});
+    run(3000);
+    world.round_trip_ms = 300;
+    run(1000);
+    gate_set_leader(&world.gate, 2);
+    run(5000);
+    run(10000);
+    assert_in_range(seen.goodput_percent, 90, 105);
+}
+
+TEST_ALONE(background_writes_do_not_collapse_the_window)
+{
+    for (uint32_t size = 16384; size <= 1024 * 1024; size *= 4) {
+        (void)setup(state);
+        world.bytes_per_ms = 12000;
+        add_callers(CALLERS_MAX, (struct caller){.size = size});
+        for (int i = 0; i < 40; i++) {
+            run(300);
+            world.busy_until_us += 200000;
+            assert_in_range(world.gate.window, GATE_FLOOR_MAX, 4 * MB);
+        }
+        (void)teardown(state);
+    }
+}
+
+TEST(commands_that_share_a_slow_sync_do_not_inflate_the_window)
+{
+    add_callers(1, (struct caller){.size = 30000});
+    run(100);
+    end_request(&world.callers[0], GATE_FAILED);
+    add_callers(CALLERS_MAX - 1, (struct caller){.size = 30000});
+    run(STEP_MS);
+    world.now_ms += 600; /* The whole burst is answered together. */
+    run(STEP_MS);
+    assert_int_equal(world.gate.window, GATE_FLOOR_MAX);
+}
+
+/* Sends heartbeats through the log, one after the other. Returns the latency of the last one. */
+static uint64_t send_heartbeats(enum gate_outcome outcome)
+{
+    uint64_t took_ms = 0;
+    for (int i = 0; i < 10; i++) {
+        struct gate_ticket heartbeat = {.size = 0};
+        run(1000);
+        took_ms = seen.backlog_ms_max;
+        gate_bypass(&world.gate, &heartbeat, world.now_ms);
+        run(took_ms + STEP_MS);
+        gate_leave(&world.gate, &heartbeat, outcome, world.now_ms);
+    }
+    return took_ms;
+}
+
+TEST(the_floor_gives_way_to_slow_heartbeats_and_returns)
+{
+    add_callers(CALLERS_MAX, (struct caller){.size = 30000});
+    for (int i = 0; i < 2; i++) {
+        world.bytes_per_ms = 1000;
+        assert_in_range(send_heartbeats(i == 0 ? GATE_ANSWERED : GATE_ABANDONED), 400, 850);
+        world.bytes_per_ms = 4000;
+        run(3000);
+        assert_int_equal(world.gate.floor, GATE_FLOOR_MAX);
+    }
+}
+
+TEST(pauses_leave_part_of_the_disk_free)
+{
+    uint64_t percent = 0;
+    world.bytes_per_ms = 12000;
+    add_callers(CALLERS_MAX, (struct caller){.size = 30000, .timeout_ms = 3500});
+    run(3000);
+    for (int i = 0; i < 10; i++) {
+        gate_pause(&world.gate, world.now_ms);
+        run(1000);
+        percent += seen.goodput_percent;
+        assert_int_equal(seen.timeouts, 0);
+    }
+    assert_in_range(percent / 10, 50, 70);
+}
+
+TEST(a_light_load_is_not_paused)
+{
+    run(3000);
+    gate_pause(&world.gate, world.now_ms);
+    add_callers(1, (struct caller){.size = MB});
+    run(1000);
+    assert_int_equal(seen.waits, 0);
+}
+
 TEST(a_past_stall_does_not_make_fresh_commands_late)
 {
     world.gate.usual_ms = 20000;
