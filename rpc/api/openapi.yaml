@@ -2385,7 +2385,7 @@ paths:
                 additionalProperties: false
                 required: [before, level]
                 properties: {before: {type: integer, format: int32}, level: {type: integer, format: int32}}
-              example: {before: 7, level: 7}
+              example: {before: 8, level: 8}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes/{id}:
     parameters: [{$ref: '#/components/parameters/NodeId'}]
