@@ -20,12 +20,12 @@ struct header_scan {
 /* Returns true if @text is a token as defined in RFC 9110, section 5.6.2. */
 static bool is_token(const char *text)
 {
-    static const char marks[] = "!#$%&'*+-.^_`|~";
+    static const char marks[] = "!#$%&'*+.^_`|~";
     if (*text == '\0') return false;
     for (; *text != '\0'; text++) {
         char c = *text;
         bool good = (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                    strchr(marks, c) != NULL;
+                    c == '-' || strchr(marks, c) != NULL;
         if (!good) return false;
     }
     return true;
@@ -33,10 +33,9 @@ static bool is_token(const char *text)
 
 static bool has_control(const char *text)
 {
-    for (; *text != '\0'; text++) {
-        if (((unsigned char)*text < ' ' && *text != '\t') || *text == 0x7f) return true;
-    }
-    return false;
+    static const char all_but_tab[] = "\1\2\3\4\5\6\7\10\12\13\14\15\16\17"
+                                      "\20\21\22\23\24\25\26\27\30\31\32\33\34\35\36\37\177";
+    return strpbrk(text, all_but_tab) != NULL;
 }
 
 /* Returns the address at which the next line must start. libmicrohttpd overwrites each CRLF with
@@ -63,7 +62,8 @@ static enum MHD_Result on_header(void *context, enum MHD_ValueKind kind, const c
     }
     if (scan->next != NULL) scan->next = next_line(value);
     for (size_t i = 0; i < SINGLE_COUNT; i++) {
-        if (strcasecmp(name, single[i]) != 0) continue;
+        bool starts_alike = (name[0] | 0x20) == (single[i][0] | 0x20); /* Saves most comparisons. */
+        if (!starts_alike || strcasecmp(name, single[i]) != 0) continue;
         if (scan->values[i] != NULL) {
             scan->why = "the request repeats a header that may appear only once, such as Host or "
                         "Content-Length";
