@@ -290,7 +290,7 @@ TEST(the_window_recovers_after_a_change_to_a_very_distant_leader)
 
 TEST_ALONE(background_writes_do_not_collapse_the_window)
 {
-    for (uint32_t size = 16384; size <= 1024 * 1024; size *= 4) {
+    for (uint32_t size = 16384; size < MB; size *= 2) {
         (void)setup(state);
         world.bytes_per_ms = 12000;
         add_callers(CALLERS_MAX, (struct caller){.size = size});
@@ -301,6 +301,15 @@ TEST_ALONE(background_writes_do_not_collapse_the_window)
         }
         (void)teardown(state);
     }
+}
+
+TEST(full_bulk_commands_shrink_the_window_below_the_floor)
+{
+    add_callers(1, (struct caller){.size = MB});
+    run(1000);
+    add_callers(1, (struct caller){.size = MB});
+    run(600);
+    assert_in_range(world.gate.window, 0, GATE_FLOOR_MAX - 1);
 }
 
 TEST(commands_that_share_a_slow_sync_do_not_inflate_the_window)
