@@ -1,4 +1,5 @@
 """Floods of bulk enqueues on three nodes with slow disks or narrow links."""
+import os
 import subprocess
 import sys
 import time
@@ -11,11 +12,19 @@ import slow_disks
 DISK_MB_PER_S, LINK_MB_PER_S = 12, 6
 PACKAGE_TRIES_MS = (3500, 2750, 1400)  # As a language package divides its 10 seconds.
 WARM_UP_S = 5
+FLOOD_S = 40  # A flood must outlast the default lease of 30 seconds, or it would hide the loss of such leases.
 AGE_MB = 300
 
 
+def enter_private_network(is_inside):
+    """Restarts this program with --inside in a private network namespace, unless it already runs there."""
+    if not is_inside:
+        os.execvp("unshare", ["unshare", "--net", *["--map-root-user"] * bool(os.getuid()), sys.executable, "-B", *sys.argv, "--inside"])
+    subprocess.run("ip link set lo up".split(), check=True)
+
+
 def narrow_links(stack, nodes):
-    """Limits what each node receives from the others. run.py has entered a private network namespace."""
+    """Limits what each node receives from the others. Call enter_private_network() first."""
     rules = ["qdisc add dev lo root handle 1: htb"]
     for node in nodes:
         rules += [f"class add dev lo parent 1: classid 1:{node.id} htb rate {LINK_MB_PER_S}mbps quantum 65536",

@@ -2,7 +2,6 @@
 """Measures a cluster under floods of bulk enqueues, and without overload, beside an earlier release. See ../README.md."""
 import argparse
 import contextlib
-import os
 import signal
 import subprocess
 import sys
@@ -38,7 +37,7 @@ def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=list(TITLES), help=", ".join(TITLES))
     parser.add_argument("--against", default="0.6.0", help="a release, the path of a kathikond, or none (default: %(default)s)")
-    parser.add_argument("--seconds", type=int, default=40, help="the duration of a flood (default: %(default)s)")
+    parser.add_argument("--seconds", type=int, default=floods.FLOOD_S, help="the duration of a flood (default: %(default)s)")
     parser.add_argument("--pairs", type=int, default=5, help="the runs of each program without overload (default: %(default)s)")
     parser.add_argument("--publish", action="store_true", help="write the tables to tests/bench/results.md, and the plot to docs")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
@@ -64,9 +63,7 @@ def find_programs(against):
 def main():
     options = parse_options()
     programs = find_programs(options.against)
-    if not options.inside:
-        os.execvp("unshare", ["unshare", "--net", *["--map-root-user"] * bool(os.getuid()), sys.executable, "-B", *sys.argv, "--inside"])
-    subprocess.run("ip link set lo up".split(), check=True)
+    floods.enter_private_network(options.inside)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # Unwinding stops the child processes.
     for part in options.parts:
         columns = run_part(part, programs, options)

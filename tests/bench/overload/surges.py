@@ -167,7 +167,7 @@ def main():
     parser.add_argument("--program", type=Path, default=BUILD / "kathikond", help="the kathikond to measure")
     parser.add_argument("--callers", type=int, help="the callers before the surge, which has ten times as many")
     parser.add_argument("--size", type=int, default=3000, help="the bytes of a job's arguments or error (default: %(default)s)")
-    parser.add_argument("--seconds", type=int, default=20, help="the duration of the surge (default: %(default)s)")
+    parser.add_argument("--seconds", type=int, default=floods.FLOOD_S, help="the duration of the surge (default: %(default)s)")
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # Unwinding stops the child processes.

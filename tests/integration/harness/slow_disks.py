@@ -1,10 +1,10 @@
-"""Limits the bandwidth of the nodes' disks, through tests/chaos/shim.so."""
+"""Slows the nodes' disks, through tests/chaos/shim.so."""
 import struct
 from pathlib import Path
 
 from harness import BUILD, Cluster
 
-_MB_PER_S_OFFSET = 48  # Of disk_mb_per_s in struct shim_control, in tests/chaos/shim/control.h.
+_SYNC_US_OFFSET, _MB_PER_S_OFFSET = 12, 48  # Of sync_us and disk_mb_per_s in struct shim_control, in tests/chaos/shim/control.h.
 
 
 def preload(nodes: Cluster) -> None:
@@ -18,6 +18,15 @@ def preload(nodes: Cluster) -> None:
 
 def limit(directory: Path, mb_per_s: int) -> None:
     """Sets the bandwidth of each node of the cluster in `directory`. 0 removes the limit."""
+    _set(directory, _MB_PER_S_OFFSET, mb_per_s)
+
+
+def delay_syncs(directory: Path, ms: int) -> None:
+    """Adds `ms` to every sync of the cluster in `directory`."""
+    _set(directory, _SYNC_US_OFFSET, 1000 * ms)
+
+
+def _set(directory: Path, offset: int, value: int) -> None:
     with open(directory / "control", "r+b") as control:
-        control.seek(_MB_PER_S_OFFSET)
-        control.write(struct.pack("I", mb_per_s))
+        control.seek(offset)
+        control.write(struct.pack("I", value))
