@@ -59,7 +59,14 @@ void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
                      struct command_queue_attributes *command,
                      void (*then)(struct sqs_request *request))
 {
-    sqs_queue_encode_command(queue, command, api_command(request->http));
+    /* api_command() frees the previous result, into which @queue points. */
+    struct buffer encoded;
+    buffer_init(&encoded, KTH_COMMAND_BYTES_MAX);
+    sqs_queue_encode_command(queue, command, &encoded);
+    struct buffer *to = api_command(request->http);
+    buffer_put(to, encoded.data, encoded.size);
+    to->failed = to->failed || encoded.failed;
+    buffer_release(&encoded);
     sqs_call(request, then);
 }
 
