@@ -18,6 +18,7 @@ defmodule PrefetchTest do
     held = Map.new(~w(cancelled lost kept), &{&1, %{job: %Job{id: Job.new_id()}, lease_ms: 60_000, since: 0, until: 0}})
     prefetch = Prefetch.claimed(after_handler(10), Map.keys(held), true)
     engine = %Engine{client: client, held: held, prefetch: prefetch, tasks: %{{:heartbeat, 1} => self()}}
+    engine = %{engine | stopping: :atomics.new(1, [])}
     jobs = [%{"token" => "cancelled", "cancel_requested" => true}, %{"token" => "kept", "cancel_requested" => false}]
 
     {:noreply, engine} = Engine.handle_info({:done, {:heartbeat, 1}, self(), {:ok, %{"jobs" => jobs}}}, engine)

@@ -35,7 +35,7 @@ for _ in released current; do
 done
 passed 'level 6 rejects the permission, and serves the other requests of this CLI'
 
-prints 7 "$kathikon" --yes cluster upgrade
+prints 'was 6' "$kathikon" --yes cluster upgrade
 "$kathikon" user set night operate:old operate,claim:other >night.token 2>out || fail "$(cat out)"
 prints ' claim:other' "$released" users
 fails 'has the operate permission' "$released" user set night claim:other
