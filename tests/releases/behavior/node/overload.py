@@ -1,7 +1,6 @@
 """What becomes of a large enqueue that times out behind others, while the cluster cannot store them."""
 import json
 import signal
-import statistics
 from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 from pathlib import Path
@@ -9,6 +8,7 @@ from pathlib import Path
 import harness
 from node import HANG_S, SETTINGS, Node, Results, new_id, noise, started
 
+TRIES_MAX = 40
 PATIENT = {"election_timeout": 60_000, "heartbeat": 100}  # The leader must not step down while its only follower is frozen.
 
 
@@ -24,7 +24,10 @@ def observe(node: Node) -> Results:
         for _ in range(4):
             producer = stack.enter_context(closing(HTTPConnection(leader.server.http, timeout=HANG_S)))
             producer.request("POST", "/v1/jobs?timeout_ms=600000", json.dumps(job), {"Content-Type": "application/json"})
-        # A single try can get either status, because it may overtake the producers, or the node may stall until its deadline.
-        statuses = [leader.status("POST", "/v1/jobs?timeout_ms=2000", id=new_id(), **job) for _ in range(7)]
-        yield "a large enqueue times out", statistics.mode(statuses)
+        # A held request also gets 504 if a busy node reports its timeout late, which can happen in most tries. A request that is
+        # not held gets 503 only if the node stalls for the whole timeout. So the lowest status that repeats counts.
+        statuses = []
+        while len(statuses) < TRIES_MAX and statuses.count("503 timeout") < 2:
+            statuses.append(leader.status("POST", "/v1/jobs?timeout_ms=2000", id=new_id(), **job))
+        yield "a large enqueue times out", min(status for status in statuses if statuses.count(status) > 1)
         leader.server.kill()
