@@ -53,7 +53,7 @@ class LiveListsTest(BrowserTest):
         self.assertEqual([ask(DESK, "GET", "jobs/" + job["id"])["cancel_requested"] for job in (running, later)], [True, False])
 
     def test_a_deleted_queue_keeps_its_row_under_the_pointer(self):
-        ask(DESK, "POST", "queues/abandoned/pause")
+        ask(DESK, "PATCH", "queues/abandoned", {"max_attempts": 5})  # The page would request a paused queue by name, and could log a 404.
         self.open(DESK, "queues")
         self.point_at("tbody tr")
         ask(DESK, "DELETE", "queues/abandoned")

@@ -36,7 +36,8 @@ window.fetch = async (url, options) => {
   return Response.json({...job, errors: [], errors_dropped: 1, history: job.history.slice(3 - kept), history_dropped: 3 - kept});
 };
 """
-# Simulates a computer that sleeps for ten hours. Requests sent before it wakes never complete.
+# Simulates a computer that sleeps for ten hours. Requests sent before it wakes never complete. The event restarts every poll,
+# so that each one waits for such a request, whether it was idle or halfway through its requests.
 SLEEP = """
 const wait = window.setTimeout;
 window.setTimeout = (task, ms) => (ms < 2000 ? wait(task, ms) : 0);
@@ -45,6 +46,7 @@ window.fetch = (url, {signal}) => new Promise((_, fail) => {
   window.stuck = (window.stuck || "") + url;
   signal.addEventListener("abort", () => fail(signal.reason));
 });
+document.dispatchEvent(new Event("visibilitychange"));
 """
 WAKE = """
 const clock = Date.now;
@@ -202,7 +204,7 @@ class TruthTest(BrowserTest):
         """Timers of two seconds or more are disabled, so the page must update without them."""
         ask(BUSY, "POST", "jobs", {"worker": "w", "queue": "night"})
         for page, asks, right in (("queues/night", "queues/night", "Paused. Workers cannot claim jobs."),
-                                  ("jobs?queue=night&state=available", "cluster", "No jobs match.")):
+                                  ("jobs?queue=night&state=available", "jobs/search", "No jobs match.")):
             self.open(BUSY, page)
             self.assertNotIn(right, self.text())
             self.js(SLEEP)
