@@ -213,5 +213,5 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const is_sure = await ask(options);
   is_over = true;
-  if (is_sure) begin({verb, wheres: filters, is_combined: true, extra, total, done: 0, refused: 0, next: null});
+  if (is_sure) begin({verb, wheres: [...filters], is_combined: true, extra, total, done: 0, refused: 0, next: null});
 }

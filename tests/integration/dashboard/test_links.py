@@ -38,6 +38,22 @@ class LinksTest(BrowserTest):
         self.browser.execute_async_script("release(); setTimeout(arguments[0])")
         self.js("document.querySelector('.menu-button').click()")  # This redraws the page, and tearDown() finds a script error.
 
+    def test_the_sample_jobs_of_a_bulk_action_can_arrive_after_it_has_finished(self):
+        ask(DESK, "POST", "jobs", {"worker": "sampled", "queue": "sampled"})
+        [job] = ask(DESK, "POST", "jobs/claim", {"queues": ["sampled"]})["jobs"]
+        ask(DESK, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout", "permanent": True})
+        self.browser.get("about:blank")
+        self.addCleanup(self.browser.get, "about:blank")
+        self.open(DESK, "errors?worker=sampled")
+        self.record_messages()
+        self.js(HOLD % "v1/jobs/search")
+        self.button("Delete…").click()
+        self.until(lambda: self.js("return Boolean(window.release)"))
+        self.button("Delete 1 job").click()
+        self.until_message("1 job was deleted")
+        self.browser.execute_async_script("release(); setTimeout(arguments[0])")
+        self.assertEqual(self.errors(), [])
+
     def test_deleting_a_job_keeps_the_filters_of_the_list(self):
         job = ask(DESK, "POST", "jobs", {"worker": "unwanted", "queue": "unwanted", "tags": ["old"]})["id"]
         ask(DESK, "POST", f"jobs/{job}/cancel")
