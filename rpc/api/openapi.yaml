@@ -2385,7 +2385,7 @@ paths:
                 additionalProperties: false
                 required: [before, level]
                 properties: {before: {type: integer, format: int32}, level: {type: integer, format: int32}}
-              example: {before: 8, level: 8}
+              example: {before: 9, level: 9}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes/{id}:
     parameters: [{$ref: '#/components/parameters/NodeId'}]
@@ -2931,7 +2931,7 @@ components:
         unique_replace:
           {type: boolean,
             description: 'If the job that holds the unique key is in the same queue and was never claimed, cancel that job and take
-            over the key'}
+            over the key. A job that was claimed and then retried manually gives up a `start` key instead, and both jobs run'}
         member: {$ref: '#/components/schemas/Id', description: 'The id of the running batch member that adds this job. Needed if `batch` is closed'}
         member_token: {$ref: '#/components/schemas/Token'}
         trace: {$ref: '#/components/schemas/Trace'}

@@ -179,7 +179,8 @@ struct kth_new_job {
     int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
     /* If another job holds the unique key, cancel that job and enqueue this job instead. Applies
      * only if the other job is in the same queue and was never claimed. The other job must not be
-     * listed in `after`. */
+     * listed in `after`. From feature level 9, a job that was claimed and then retried manually
+     * gives up a KTH_UNIQUE_START key instead, and both jobs run. */
     bool unique_replace;
     uint8_t if_failed; /* What happens if a job in `after` fails (enum kth_if_failed). */
     /* Dependencies: up to KTH_AFTER jobs that must complete before this job can be claimed. The
@@ -907,7 +908,8 @@ KTH_API KTH_MUST enum kth_status kth_batch_open_keyed(struct kth_client *client,
 /* Adds @jobs to a keyed batch, like kth_enqueue_many(). Each job without an id gets one from
  * kth_batch_next_id(). Every attempt must therefore add the same jobs in the same order, or give
  * each job an id. Otherwise a job gets the status KTH_ERR_CONFLICT. If the batch is already filled,
- * nothing is sent, and each job gets the status KTH_ERR_EXISTS and the state 0.
+ * nothing is sent, and each job gets the status KTH_ERR_EXISTS and the state 0. To detect missing
+ * jobs, compare their number with the `members` from kth_batch().
  *
  * A job with the status KTH_ERR_DUPLICATE is not a member, and the batch does not wait for the job
  * that holds the unique key. Only one thread at a time may use @keyed. Since 0.4.0. */

@@ -72,7 +72,7 @@ uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_c
     return pin_at(&fsm->pins, at)->dependents[class_dependents(reason)] > 0 ? UINT64_MAX : 0;
 }
 
-static bool holds_timed_key(const struct fsm *fsm, const struct job *job)
+bool job_holds_timed_key(const struct fsm *fsm, const struct job *job)
 {
     return (job->flags & JOB_FLAG_KEY) != 0 &&
            job_pin_end_ms(fsm, job, JOB_CLASS_KEY) > fsm->core.wall_ms;
@@ -81,7 +81,7 @@ static bool holds_timed_key(const struct fsm *fsm, const struct job *job)
 void retention_pin_key(const struct fsm *fsm, struct job *job)
 {
     if (job->state != KTH_JOB_COMPLETED || !fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return;
-    if (holds_timed_key(fsm, job)) job->kept.as = JOB_CLASS_KEY;
+    if (job_holds_timed_key(fsm, job)) job->kept.as = JOB_CLASS_KEY;
 }
 
 static const struct batch *batch_of(const struct fsm *fsm, const struct job *job)
@@ -113,7 +113,7 @@ enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdu
         job_pin_end_ms(fsm, job, JOB_CLASS_CAUSE) > now) {
         return JOB_CLASS_CAUSE;
     }
-    if (holds_timed_key(fsm, job)) return JOB_CLASS_KEY;
+    if (job_holds_timed_key(fsm, job)) return JOB_CLASS_KEY;
     if (is_awaited) return JOB_CLASS_NONE;
     if (job_pin_end_ms(fsm, job, JOB_CLASS_DEPENDENCY) > now) return JOB_CLASS_DEPENDENCY;
     if (batch != NULL && member_pin_end_ms(fsm, &batch->id) > now) return JOB_CLASS_MEMBER;

@@ -48,6 +48,9 @@ static inline enum tier finished_job_tier(const struct job *job)
 /* Returns true if a classified job has a payload, or may keep a cancelled dependency that has one. */
 bool job_may_free_payload(const struct job *job);
 
+/* Returns true if @job holds a unique key whose time span has not ended. */
+bool job_holds_timed_key(const struct fsm *fsm, const struct job *job);
+
 /* Returns true if the callback job of a finished batch is unfinished or a dead letter. */
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
 
