@@ -265,14 +265,15 @@ static void version_add(struct book_job *job, uint64_t index)
 
 static struct job_view view_of(const struct model_job *job)
 {
-    if (job->gone) return (struct job_view){.state = 0};
+    uint8_t queue = book_queue_find(slice_of(job->view.queue.data, job->view.queue.size));
+    if (job->gone) return (struct job_view){.state = 0, .queue = queue};
     struct slice source = slice_text("");
     (void)job_option_find(slice_of(job->view.options.data, job->view.options.size),
                           JOB_OPTION_MOVED_FROM, &source);
     return (struct job_view){
         .state = job->view.state,
         .cancel_requested = job->view.cancel_requested,
-        .queue = book_queue_find(slice_of(job->view.queue.data, job->view.queue.size)),
+        .queue = queue,
         .moved_from = book_queue_find(source),
         .priority = job->view.priority,
         .attempts = job->view.attempts,

@@ -45,7 +45,7 @@ enum book_group {
 struct job_view {  /* what of a job's record matters to checkers */
     uint8_t state; /* enum kth_job_state; 0: there is no such job (any more) */
     bool cancel_requested;
-    uint8_t queue;
+    uint8_t queue;      /* A removed job keeps its last queue. */
     uint8_t moved_from; /* The queue whose dead-letter rule moved the job, or BOOK_QUEUES_MAX. */
     uint16_t priority;
     uint32_t attempts;

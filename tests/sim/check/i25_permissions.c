@@ -133,13 +133,9 @@ static bool may_job(struct sim *sim, const struct span *span, uint8_t verb, cons
 {
     const struct book_job *job = book_job_find(&sim->book, id);
     if (job == NULL || may(span, verb, slice_text(""))) return true;
-    const struct job_view *stored = NULL;
     for (uint32_t i = 0; i < job->version_count; i++) {
-        const struct job_version *version = &job->versions[i];
-        if (version->view.state != 0) stored = &version->view;
-        if (stored == NULL) continue;
         const struct span then = during_version(*span, job, i);
-        if (may(&then, verb, book_queue_name(stored->queue))) return true;
+        if (may(&then, verb, book_queue_name(job->versions[i].view.queue))) return true;
     }
     return false;
 }

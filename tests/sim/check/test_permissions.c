@@ -1,4 +1,4 @@
-/* test_permissions.c - Tests which late completions I25 accepts for a job that has left the user's
+/* test_permissions.c - Tests which completions I25 accepts for a job that has left the user's
  * queue. The user may claim from OWN, and the job starts there. */
 #include <string.h>
 
@@ -27,6 +27,22 @@ static void move(unsigned queue, unsigned source)
     *sim.witness.model = (struct model){.jobs = jobs, .job_count = 1};
     book_follow(&sim, &(struct fact){.index = ++last_index});
     buffer_release(&options);
+}
+
+/* Replaces the job with one that a single log entry enqueues in @first and removes from @last. */
+static void enqueue_and_remove(unsigned first, unsigned last)
+{
+    const struct fact entry = {.index = ++last_index};
+    job = book_job_new(&sim.book);
+    for (unsigned step = 0; step < 3; step++) {
+        const struct slice name = book_queue_name(step == 0 ? first : last);
+        struct model_job now = {
+            .view = {.id = job->id, .state = KTH_JOB_SCHEDULED, .queue = {name.data, name.size}},
+            .gone = step == 2};
+        struct model_job *jobs[] = {&now};
+        *sim.witness.model = (struct model){.jobs = jobs, .job_count = 1};
+        book_follow(&sim, &entry);
+    }
 }
 
 static void grant_own_queue(void)
@@ -125,6 +141,14 @@ TEST(only_a_request_in_flight_follows_a_job_out_of_its_dead_letter_queue)
     move(OTHER, NO_RULE);
     assert_true(accepts(in_flight));
     assert_false(accepts(request(true, 2)));
+}
+
+TEST(a_job_that_one_entry_enqueues_and_removes_counts_only_for_its_last_queue)
+{
+    enqueue_and_remove(OWN, OWN);
+    assert_true(accepts(request(false, 1)));
+    enqueue_and_remove(OWN, OTHER);
+    assert_false(accepts(request(false, 1)));
 }
 
 EACH_TEST_WITH(setup, teardown)
