@@ -115,6 +115,13 @@ static enum readiness judge_new(const struct replica_status *status)
     return status->emptied ? READINESS_EMPTIED : READINESS_NO_CLUSTER;
 }
 
+/* Returns true if the node is copying a snapshot. The leader keeps offering one to a node with a full
+ * disk, which stays ready unless it can store the data. */
+static bool is_copying(const struct replica_status *status)
+{
+    return status->space_short ? status->copied_bytes != 0 : status->copy_total_bytes != 0;
+}
+
 static enum readiness judge_follower(const struct replica_status *status, bool forwarding_fails)
 {
     bool is_full_member = false;
@@ -126,7 +133,7 @@ static enum readiness judge_follower(const struct replica_status *status, bool f
         if (member->id == status->id) is_full_member = member->voter || member->permanent;
     }
     if (!is_full_member) return READINESS_JOINING;
-    if (!status->caught_up) return READINESS_CATCHING_UP;
+    if (!status->caught_up || is_copying(status)) return READINESS_CATCHING_UP;
     return forwarding_fails ? READINESS_CANNOT_FORWARD : READINESS_READY;
 }
 

@@ -206,3 +206,14 @@ TEST(no_explanation_is_truncated)
         assert_in_range(strlen(text), 1, sizeof(text) - 2);
     }
 }
+
+TEST(a_node_that_copies_a_snapshot_is_not_ready_even_if_it_had_caught_up)
+{
+    make_healthy(2, 3);
+    status.copy_total_bytes = 100;
+    expect(false, "catching_up");
+    status.space_short = true; /* The node will probably reject the snapshot. */
+    expect(false, "ready");
+    status.copied_bytes = 1;
+    expect(false, "catching_up");
+}
