@@ -1,4 +1,5 @@
 /* json_check.c - Validates JSON without recursion, so deep nesting cannot overflow the stack. */
+#include <stdio.h>
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
@@ -14,6 +15,8 @@ struct check {
     uint64_t objects[JSON_DEPTH_MAX / 64]; /* One bit per open level: 1 for an object. */
     const char *wrong;                     /* The error, once one is found. */
 };
+
+static const char too_deep[] = "nested too deeply";
 
 /* Records an error. Always returns false. */
 static bool wrong(struct check *check, const char *what)
@@ -125,7 +128,7 @@ static bool in_object(const struct check *check)
  * Otherwise consumes the first key of an object. */
 static bool level_open(struct check *check, bool object, bool *open_out)
 {
-    if (check->depth == check->depth_max) return wrong(check, "nested too deeply");
+    if (check->depth == check->depth_max) return wrong(check, too_deep);
     uint64_t bit = (uint64_t)1 << (check->depth % 64);
     uint64_t *word = &check->objects[check->depth / 64];
     *word = object ? *word | bit : *word & ~bit;
@@ -202,12 +205,16 @@ static enum kth_status report_error(struct slice text, const struct check *check
             column++;
         }
     }
-    if (line == 1) {
-        return error_set(err, KTH_ERR_FORMAT, "invalid JSON: %s (column %llu)", check->wrong,
-                         column);
+    char limit[40] = "";
+    if (check->wrong == too_deep) {
+        (void)snprintf(limit, sizeof(limit), "; the limit is %u levels", check->depth_max);
     }
-    return error_set(err, KTH_ERR_FORMAT, "invalid JSON: %s (line %llu, column %llu)", check->wrong,
-                     line, column);
+    if (line == 1) {
+        return error_set(err, KTH_ERR_FORMAT, "invalid JSON: %s (column %llu)%s", check->wrong,
+                         column, limit);
+    }
+    return error_set(err, KTH_ERR_FORMAT, "invalid JSON: %s (line %llu, column %llu)%s",
+                     check->wrong, line, column, limit);
 }
 
 enum kth_status json_check(struct slice text, unsigned depth_max, struct slice *value_out,

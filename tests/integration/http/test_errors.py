@@ -95,7 +95,16 @@ class ErrorsTest(ApiTest):
             self.refused(post("/v1/jobs", "worker=test", {"Content-Type": kind}), 415, "media_type")
         answer = post("/v1/jobs", " " * (4 * 1024 * 1024) + "{}")
         self.assertEqual(answer.status, 413)
+        self.assertIn("the limit is 4 MiB", answer.json["detail"])
         self.refused(post("/v1/jobs/delete", {"jobs": [{}] * 1001}), 413, "too_large", field="jobs")
+
+    def test_the_error_for_deep_nesting_names_the_limit(self):
+        def enqueue(levels):
+            return post("/v1/jobs", '{"worker":"test","queue":"nesting","args":' + "[" * levels + "]" * levels + "}", {"Content-Type": JSON})
+
+        self.assertEqual(enqueue(63).status, 201)
+        self.assertEqual(enqueue(64).status, 400)
+        self.assertIn("the limit is 64 levels", enqueue(64).json["detail"])
 
     def test_the_head_of_a_stream_leaves_nothing_behind(self):
         for path, kind in (("/v1/queues", LINES), ("/v1/events?cursor=now", "text/event-stream"), ("/v1/cluster/backup", "*/*")):
