@@ -17,7 +17,7 @@
 #include "rpc/json/config/config_line.h"
 
 #define LINE_BYTES     512
-#define FILE_BYTES_MAX ((size_t)1 << 30)
+#define FILE_BYTES_MAX ((size_t)16 << 20)
 
 static const struct {
     const char *name;
@@ -105,13 +105,13 @@ static bool has_extended_syntax(const char *line)
 }
 
 /* Appends each line of the file to @lines as a string. A line that is too long becomes LINE_BYTES
- * spaces. Returns 0 or an errno value. */
+ * spaces. Returns 0 or an errno value, which is EMSGSIZE if the file is too large. */
 static int read_lines(int fd, struct buffer *lines)
 {
     struct line_reader in;
     struct slice text;
-    line_reader_init(&in, fd, LINE_BYTES);
-    while (!lines->failed && line_reader_next(&in, &text)) {
+    line_reader_init(&in, fd, (struct line_limits){LINE_BYTES, FILE_BYTES_MAX});
+    while (!lines->failed && in.bytes <= FILE_BYTES_MAX && line_reader_next(&in, &text)) {
         char line[LINE_BYTES + 1] = "";
         if (text.size < LINE_BYTES) {
             (void)snprintf(line, sizeof(line), "%.*s", (int)text.size, (const char *)text.data);
@@ -121,6 +121,7 @@ static int read_lines(int fd, struct buffer *lines)
         buffer_put(lines, line, strlen(line) + 1);
     }
     int error = lines->failed ? ENOMEM : in.error;
+    if (in.bytes > FILE_BYTES_MAX) error = EMSGSIZE;
     line_reader_release(&in);
     return error;
 }
@@ -131,9 +132,16 @@ static int read_lines(int fd, struct buffer *lines)
 static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
 {
     struct buffer lines;
-    buffer_init(&lines, FILE_BYTES_MAX);
+    buffer_init(&lines, SIZE_MAX);
     char first_error[192] = "";
     int error = read_lines(fd, &lines);
+    if (error == EMSGSIZE) {
+        cli_message("the configuration file '%s' is larger than the limit of %zu MiB; check that "
+                    "this is the right file",
+                    path, FILE_BYTES_MAX >> 20);
+        buffer_release(&lines);
+        return false;
+    }
     if (error != 0) {
         (void)snprintf(first_error, sizeof(first_error), "%s",
                        strerror(error)); /* NOLINT(concurrency-mt-unsafe) */

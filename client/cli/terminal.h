@@ -38,6 +38,10 @@ const char *sanitize_text(const struct kth_bytes *bytes, size_t width, char *tex
 /* Returns a sanitized copy of the whole string @text. The caller must free() the copy. */
 char *sanitize_copy(const char *text);
 
+/* Writes @bytes to stdout, and returns false if that fails. A pipe or file gets the exact bytes. A
+ * terminal gets the escapes of sanitize_text(), except for tabs and line endings. */
+bool terminal_write(struct kth_bytes bytes);
+
 /* Returns @bytes without its final LF or CRLF. Use this for results, errors and progress notes,
  * because programs usually end such text with a newline. Do not use it where the exact bytes
  * matter, as in arguments, names and keys. */

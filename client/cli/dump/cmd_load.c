@@ -128,7 +128,7 @@ static enum kth_status load_pass(struct load *load, enum load_pass pass, FILE *f
     if (lseek(fileno(file), start, SEEK_SET) < 0) return load_read_failed(load, errno);
     load->pass = pass;
     load->number = 0;
-    line_reader_init(&in, fileno(file), SIZE_MAX / 2);
+    line_reader_init(&in, fileno(file), LOAD_LINE_LIMITS);
     while (status == KTH_OK && load->number < count && line_reader_next(&in, &text)) {
         load->number++;
         if (user_input_bare(text).size > 0) status = load_line(load, text);

@@ -17,6 +17,10 @@
 #include "client/cli/input/line_reader.h"
 
 #define LOAD_GROUP_MAX 200u /* Maximum number of jobs sent together. */
+/* A job with the largest arguments and result takes under 8 MiB, even if every byte is escaped. */
+#define LOAD_LINE_BYTES_MAX ((size_t)60 << 20)
+#define LOAD_LINE_LIMITS    ((struct line_limits){LOAD_LINE_BYTES_MAX, LOAD_LINE_BYTES_MAX})
+
 #define LOAD_FILES_MAX 64
 
 enum load_pass {

@@ -38,7 +38,7 @@ bool load_files_open(struct load *load)
             cli_message("%s: %s", name, strerror(errno)); /* NOLINT(concurrency-mt-unsafe) */
             return false;
         }
-        line_reader_init(&file->reader, fileno(file->in), SIZE_MAX / 2);
+        line_reader_init(&file->reader, fileno(file->in), LOAD_LINE_LIMITS);
         buffer_init(&file->jobs, SIZE_MAX);
         load->file_count++;
     }

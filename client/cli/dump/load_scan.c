@@ -126,7 +126,12 @@ static enum kth_status scan_file(struct load *load, struct load_file *file)
         }
         if (status == KTH_OK) file->has_text = line_reader_next(&file->reader, &file->text);
     }
-    if (file->reader.error != 0) status = load_read_failed(load, file->reader.error);
+    if (file->reader.error != 0) {
+        char why[LINE_ERROR_SIZE];
+        cli_message("cannot read the rest of %s: %s", file->name,
+                    line_reader_error(&file->reader, why));
+        return KTH_ERR_IO;
+    }
     if (status == KTH_OK) status = check_ending(load, checker.ending, load->number);
     if (status != KTH_OK) return status;
     if (load->number == 0) {

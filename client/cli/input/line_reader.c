@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,9 +10,9 @@
 
 #define READ_BYTES (8u * 1024)
 
-void line_reader_init(struct line_reader *in, int fd, size_t line_max)
+void line_reader_init(struct line_reader *in, int fd, struct line_limits limits)
 {
-    *in = (struct line_reader){.fd = fd, .line_max = line_max};
+    *in = (struct line_reader){.fd = fd, .limits = limits};
     buffer_init(&in->text, SIZE_MAX);
 }
 
@@ -84,7 +85,7 @@ static void decode_bytes(struct line_reader *in, const uint8_t *bytes, size_t si
 void line_reader_decode(struct slice file, struct buffer *text_out)
 {
     struct line_reader in;
-    line_reader_init(&in, -1, file.size);
+    line_reader_init(&in, -1, (struct line_limits){0});
     in.at_eof = true;
     decode_bytes(&in, file.data, file.size);
     *text_out = in.text;
@@ -109,14 +110,15 @@ static void fill(struct line_reader *in)
     }
 }
 
-/* Moves the unread text to the start of the buffer. An overlong line is truncated to line_max + 1
+/* Moves the unread text to the start of the buffer. An overlong line is truncated to kept_max + 1
  * bytes, so the caller can still see that the line is too long. */
 static void compact(struct line_reader *in)
 {
     struct buffer *text = &in->text;
     size_t left = text->size - in->used;
-    if (left > in->line_max + 1) left = in->line_max + 1;
-    if (left > 0) memmove(text->data, text->data + in->used, left);
+    if (left > in->limits.kept_max + 1) left = in->limits.kept_max + 1;
+    in->dropped += text->size - in->used - left;
+    if (left > 0 && in->used > 0) memmove(text->data, text->data + in->used, left);
     text->size = left;
     in->used = 0;
     in->searched = left;
@@ -133,11 +135,17 @@ static struct slice bare(struct slice line)
 
 bool line_reader_next(struct line_reader *in, struct slice *line_out)
 {
-    for (;;) {
+    in->dropped = 0;
+    while (in->error != EMSGSIZE) {
         struct buffer *text = &in->text;
         const uint8_t *end = NULL;
         if (in->searched < text->size) {
             end = memchr(text->data + in->searched, '\n', text->size - in->searched);
+        }
+        size_t size = end != NULL ? (size_t)(end - text->data) : text->size;
+        if (in->dropped + size - in->used > in->limits.read_max) {
+            in->error = EMSGSIZE;
+            break;
         }
         if (end == NULL && !in->at_eof) {
             compact(in);
@@ -145,11 +153,25 @@ bool line_reader_next(struct line_reader *in, struct slice *line_out)
             continue;
         }
         if (end == NULL && (in->error != 0 || in->used == text->size)) return false;
-        size_t size = (size_t)((end != NULL ? end : text->data + text->size) - text->data);
         *line_out = bare(slice_of(text->data + in->used, size - in->used));
         in->used = in->searched = end != NULL ? size + 1 : size;
         return true;
     }
+    return false;
+}
+
+const char *line_reader_error(const struct line_reader *in, char text[LINE_ERROR_SIZE])
+{
+    if (in->error == EMSGSIZE) {
+        (void)snprintf(
+            text, LINE_ERROR_SIZE,
+            "a line is longer than the limit of %zu MiB; check that this is the right file",
+            in->limits.read_max >> 20);
+    } else {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
+        (void)snprintf(text, LINE_ERROR_SIZE, "%s", strerror(in->error));
+    }
+    return text;
 }
 
 bool line_reader_would_block(const struct line_reader *in)

@@ -13,12 +13,19 @@
 
 enum line_encoding { LINES_UNKNOWN, LINES_UTF8, LINES_UTF16_LE, LINES_UTF16_BE };
 
+struct line_limits {
+    /* A longer line may be truncated, but never to this many bytes or fewer. */
+    size_t kept_max;
+    /* A longer line may be endless, so the reader fails with EMSGSIZE. A multiple of 1 MiB. */
+    size_t read_max;
+};
+
 struct line_reader {
     int fd;
     int error;      /* errno of a failed read, or 0. */
     uint64_t bytes; /* Bytes read so far. */
-    /* A line longer than this may be truncated, but never to line_max bytes or fewer. */
-    size_t line_max;
+    struct line_limits limits;
+    size_t dropped; /* Bytes that truncation has removed from the current line. */
     enum line_encoding encoding;
     bool at_eof;
     /* Bytes not decoded yet: an incomplete character, or the start of the file while the encoding
@@ -31,13 +38,18 @@ struct line_reader {
 };
 
 /* Initializes the reader. The caller keeps ownership of @fd. */
-void line_reader_init(struct line_reader *in, int fd, size_t line_max);
+void line_reader_init(struct line_reader *in, int fd, struct line_limits limits);
 void line_reader_release(struct line_reader *in);
 
 /* Blocks until the next line is available and stores it in @line_out, as UTF-8 without the line
  * ending. The line is valid until the next call. Returns false at the end of the file or on an
  * error, which is then in in->error. */
 bool line_reader_next(struct line_reader *in, struct slice *line_out);
+
+#define LINE_ERROR_SIZE 128u
+
+/* Writes the message for in->error to @text, and returns @text. */
+const char *line_reader_error(const struct line_reader *in, char text[LINE_ERROR_SIZE]);
 
 /* Returns true if line_reader_next() would block. */
 bool line_reader_would_block(const struct line_reader *in);

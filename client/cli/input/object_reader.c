@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#define SKIPPED_BYTES_MAX ((size_t)1 << 30)
+
 void object_reader_init(struct object_reader *in, int fd, size_t size_max)
 {
     *in = (struct object_reader){.number = 0};
-    line_reader_init(&in->lines, fd, size_max);
+    line_reader_init(&in->lines, fd, (struct line_limits){size_max, SKIPPED_BYTES_MAX});
     buffer_init(&in->object, SIZE_MAX);
 }
 
@@ -84,7 +86,7 @@ static bool scan_line(struct object_reader *in, struct slice *object_out, uint64
     }
     if (in->began == 0) return false;
     buffer_put_u8(&in->object, '\n');
-    return in->object.size > in->lines.line_max && emit_object(in, object_out, number_out);
+    return in->object.size > in->lines.limits.kept_max && emit_object(in, object_out, number_out);
 }
 
 bool object_reader_next(struct object_reader *in, struct slice *object_out, uint64_t *number_out)
@@ -103,8 +105,10 @@ bool object_reader_next(struct object_reader *in, struct slice *object_out, uint
         if (in->rest.size == 0 && in->began == 0) continue;
         if (first) in->spread = begins_spread(in->rest);
         first = false;
-        if (in->spread) continue;
-        *object_out = in->rest;
+        /* A truncated line lacks its middle, so the objects in that line must not be used. */
+        bool is_truncated = in->lines.dropped > 0;
+        if (in->spread && !is_truncated) continue;
+        *object_out = is_truncated ? line : in->rest;
         *number_out = in->number;
         in->rest = slice_of(NULL, 0);
         return true;

@@ -19,8 +19,9 @@ struct object_reader {
     bool escaped;
 };
 
-/* Initializes the reader. The caller keeps ownership of @fd. An object larger than @size_max may be
- * truncated. The truncated object is still larger than @size_max, so the caller can reject it. */
+/* Initializes the reader. The caller keeps ownership of @fd. An object or a line that is larger
+ * than @size_max may be truncated. It is then returned as one object that is still larger than
+ * @size_max, so the caller can reject it. A line of more than 1 GiB is a read error. */
 void object_reader_init(struct object_reader *in, int fd, size_t size_max);
 void object_reader_release(struct object_reader *in);
 

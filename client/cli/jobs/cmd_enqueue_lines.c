@@ -188,7 +188,10 @@ static bool object_add(struct lines *reader, struct slice text, uint64_t number)
         reader->count + reader->created + reader->existing + reader->rejected + reader->spooled ==
         0;
     if (text.size > LINE_MAX_BYTES) {
-        line_reject(reader, number, "the job's JSON is longer than the limit of 4 MiB");
+        line_reject(reader, number,
+                    text.data[0] == '['
+                        ? "the line is longer than the limit of 4 MiB; put each job on its own line"
+                        : "the job's JSON is longer than the limit of 4 MiB");
         return !reader->in.spread && reader->keyed == NULL;
     }
     if (first && !reader->in.spread && looks_like_csv(text)) {
@@ -248,8 +251,9 @@ static int lines_run(struct lines *reader)
     int error = reader->in.lines.error;
     progress_clear(&reader->progress);
     if (error != 0) {
-        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        cli_message("cannot read the rest of the file: %s", strerror(error));
+        char why[LINE_ERROR_SIZE];
+        cli_message("cannot read the rest of the file: %s",
+                    line_reader_error(&reader->in.lines, why));
     }
     if (reader->keyed != NULL && reader->keyed->filled) {
         cli_message("an earlier run has closed this batch, so no line was sent or compared with "

@@ -23,7 +23,7 @@ static int job_write(const struct cli *cli, const struct kth_job *job)
         output_text("state", kth_job_state_text(job->state));
         output_bytes("result", &job->result);
         if (!output_close()) code = CLI_REFUSED;
-    } else if (fwrite(job->result.data, 1, job->result.size, stdout) != job->result.size) {
+    } else if (!terminal_write(job->result)) {
         code = CLI_REFUSED;
     } else if (has_several_ids && strip_final_newline(job->result).size == job->result.size) {
         (void)putchar('\n');
