@@ -176,6 +176,42 @@ TEST(who_is_refused_hears_it_from_the_first_node)
     fake_server_free(other);
 }
 
+/* Replaces the token file during the first request, and closes the connection as for a revocation. */
+static void rotate_token(struct fake_server *server, const struct fake_request *request,
+                         uint32_t number, struct fake_reply *reply)
+{
+    struct buffer error;
+    if (number > 0) {
+        fake_good(server, request, number, reply);
+        return;
+    }
+    write_file(SECOND);
+    buffer_init(&error, FRAME_ERROR_BYTES_MAX);
+    wire_error_encode(&error, &refusal);
+    frame_encode(&reply->result,
+                 &(struct frame){.type = FRAME_ERROR, .payload = buffer_slice(&error)});
+    buffer_release(&error);
+    reply->action = FAKE_RAW;
+}
+
+TEST(after_a_revocation_the_client_takes_its_new_token_to_the_same_node)
+{
+    struct fake_server *lagging = *state;
+    struct fake_server *leader = fake_server_start(rotate_token, NULL);
+    const struct wire_error behind = {.status = KTH_ERR_UNAVAILABLE,
+                                      .leader_id = 2,
+                                      .leader_address = slice_text(leader->address)};
+    struct kth_stats stats;
+    lagging->refusal = &behind;
+    assert_int_equal(setenv("KATHIKON_TOKEN_FILE", path, 1), 0);
+    struct kth_client *client = client_of(lagging->address, 0);
+    assert_int_equal(kth_stats(client, &stats), KTH_OK);
+    assert_string_equal(leader->token, SECOND);
+    assert_int_equal(lagging->connection_count, 1);
+    kth_client_close(client, 0);
+    fake_server_free(leader);
+}
+
 TEST(a_worker_shows_its_token_and_ends_if_it_is_refused)
 {
     struct fake_server *server = *state;
