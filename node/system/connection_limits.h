@@ -4,7 +4,8 @@
 
 #include <stdint.h>
 
-/* File descriptors reserved for files, peers and connections to the leader. */
+/* File descriptors reserved for files and peers. Links to the leader share them only if the limit on
+ * open files is too low for a separate reserve. */
 #define FDS_RESERVED 256u
 
 #define HTTP_CONNECTIONS_MIN 4096u

@@ -19,6 +19,9 @@
 #include "rpc/net/tls.h"
 #include "rpc/service.h"
 
+/* The limit on links to the leader, which is enough for 256 users with four access tokens each. */
+#define SERVER_LINKS_MAX 1024u
+
 struct server;
 
 struct server_options {
@@ -27,6 +30,9 @@ struct server_options {
     const char *listen;       /* In the format of address_resolve(); port 0 means any. */
     uint32_t connections_max; /* Further connections get KTH_ERR_OVERLOADED. Default 4096. */
     uint32_t requests_max;    /* Outstanding requests per connection. Default 1024. */
+    /* The file descriptors reserved for links to the leader. Each further link takes the place of a
+     * client connection. Default SERVER_LINKS_MAX. */
+    uint32_t links_reserved;
     /* Limit on unsent bytes per connection. The server stops reading requests at half of this
      * limit. Responses to requests that it has already read may fill the queue to four times the
      * limit. Default 16 MiB. */

@@ -84,4 +84,13 @@ static inline bool server_memory_short(const struct server *server)
     return server->memory > server->options.memory_max;
 }
 
+/* Returns true if a file descriptor is left for another link or client connection. */
+static inline bool server_has_socket(const struct server *server)
+{
+    uint32_t links = server->forward.link_count;
+    uint32_t reserved = server->options.links_reserved;
+    return links < reserved ||
+           server->stats.connections + links - reserved < server->options.connections_max;
+}
+
 #endif
