@@ -118,7 +118,7 @@ FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover libr
 LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks client_python client_javascript \
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
-  push static_names notify migrating development applications)
+  lagging_nodes push static_names notify migrating development applications)
 SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows \
   released_runbooks spool_releases intervals monitor operate overload_order bulk_upgrade golden), \
   $(sort $(wildcard tests/integration/*/test_*.sh))) \
@@ -199,6 +199,7 @@ $(B)/logs/tests/integration/sqs/test_sqs_delivery.sh.log: $(call texts,tests/int
 $(B)/logs/tests/integration/sandbox/test_sandbox_faults.sh.log: $(call texts,client tests/integration/harness)
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
+$(call passed,tests/integration/security/test_lagging_nodes.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
 $(call passed,tests/integration/compat/test_overload_order.sh): $(B)/tests/chaos/shim.so
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := $(if $(filter release,$(VARIANT)),5,2)
 

@@ -37,7 +37,9 @@ static void *ask(void *context)
     calls->endpoints.alone = true;
     view->client->engine.watch_context = calls;
     view->client->engine.watch = give_up_after_failure;
-    if (kth_cluster(view->client, &view->list) != KTH_OK) {
+    enum kth_status status = kth_cluster(view->client, &view->list);
+    if (status != KTH_OK) {
+        view->has_rejected_login = status == KTH_ERR_REFUSED;
         note_failure(view, calls);
         return NULL;
     }

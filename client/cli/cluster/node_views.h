@@ -16,7 +16,8 @@ struct node_view {
     uint64_t cluster_id;          /* 0 if it is unknown, or if the node is in no cluster. */
     /* The node's own judgement. A node that lacks the users gives it when it rejects the login. */
     struct health_report health;
-    char error[WHY_SIZE]; /* Why the node did not send its list. */
+    bool has_rejected_login; /* The node has rejected the login permanently. */
+    char error[WHY_SIZE];    /* Why the node did not send its list. */
 };
 
 struct node_views {

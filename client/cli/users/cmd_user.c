@@ -12,6 +12,8 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/token_file.h"
+#include "client/cli/users/permissions.h"
+#include "client/cli/users/revocation_check.h"
 #include "client/cli/users/user_pages.h"
 #include "client/lib/core/credential.h"
 #include "raft_fsm/base/assert.h"
@@ -110,6 +112,25 @@ static int report(const struct cli *cli, const char *name, const char *done,
     return CLI_OK;
 }
 
+/* Returns true if @user, which may be NULL, already has @token with a different expiry. */
+static bool has_other_expiry(const struct kth_user *user, const struct given_token *token)
+{
+    uint8_t hash[SECRET_HASH_BYTES];
+    if (user == NULL || !secret_hash(slice_text(token->text), hash)) return false;
+    for (uint32_t i = 0; i < user->token_count; i++) {
+        if (user->tokens[i].id != user_token_id(hash)) continue;
+        return user->tokens[i].expires_at_ms != token->expires_at_ms;
+    }
+    return false;
+}
+
+static void warn_of_kept_expiry(const char *name)
+{
+    cli_message("warning: user '%s' already has this access token with a different expiry, which "
+                "stays as it is (see kathikon users); to change the expiry, replace the token",
+                name);
+}
+
 static int change(struct cli *cli, const char *name, const char *rights,
                   const struct given_token *token)
 {
@@ -200,7 +221,10 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     const char *name = cli->argv[0];
     bool anonymous = strcmp(name, USERS_ANONYMOUS) == 0;
     if (!users_find_all(cli, &found, &code)) return code;
-    bool there = users_find(&found, name) != NULL;
+    const struct kth_user *user = users_find(&found, name);
+    bool there = user != NULL;
+    bool keeps_expiry = has_other_expiry(user, token);
+    bool ends_leases = there && permissions_change_ends_leases(user->rights, rights);
     const struct kth_user *anonymous_user = users_find(&found, USERS_ANONYMOUS);
     bool open = anonymous_user != NULL && user_has_full_access(anonymous_user);
     users_free(&found);
@@ -213,6 +237,12 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     bool wanted = !there && !anonymous && !cli_given(cli, "no-token");
     if (wanted && token->text[0] == '\0' && !token_generate(token)) return CLI_REFUSED;
     code = change(cli, name, rights, token);
+    if (code == CLI_OK && keeps_expiry) warn_of_kept_expiry(name);
+    if (code == CLI_OK && ends_leases) {
+        cli_message("warning: user '%s' has lost a permission for all queues, so any jobs that its "
+                    "workers are running lose their leases; check for retried or discarded jobs",
+                    name);
+    }
     if (code == CLI_OK && open && !anonymous) {
         cli_message("clients without an access token still have full access; to restrict them, run "
                     "kathikon user set anonymous none");
@@ -249,12 +279,26 @@ const struct cli_command command_user_set = {
 
 static const struct cli_flag token_flags_all[] = {TOKEN_FLAGS, CLI_FLAGS_END};
 
+/* Adds the access token of --token-from to the user, and returns the exit code. */
+static int add_given_token(struct cli *cli, const struct given_token *token)
+{
+    static struct user_pages found;
+    int code = CLI_OK;
+    if (!users_find_all(cli, &found, &code)) return code;
+    bool keeps_expiry = has_other_expiry(users_find(&found, cli->argv[0]), token);
+    users_free(&found);
+    code = change(cli, cli->argv[0], NULL, token);
+    if (code == CLI_OK && keeps_expiry) warn_of_kept_expiry(cli->argv[0]);
+    return code;
+}
+
 static int user_token_run(struct cli *cli)
 {
     struct given_token token;
     if (!token_begin(cli, &token) || !cli_connect(cli)) return CLI_USAGE;
     if (token.text[0] == '\0' && !token_generate(&token)) return CLI_REFUSED;
-    int code = change(cli, cli->argv[0], NULL, &token);
+    int code =
+        token.generated ? change(cli, cli->argv[0], NULL, &token) : add_given_token(cli, &token);
     secret_wipe(&token, sizeof(token));
     return code;
 }
@@ -268,11 +312,26 @@ const struct cli_command command_user_token = {
 
 /* --- user revoke, user delete --- */
 
-static int removed(const struct cli *cli, const char *name, enum kth_status status)
+/* Revokes the access token *@token_id, or deletes the user if @token_id is NULL. Returns the exit
+ * code. */
+static int remove_access(struct cli *cli, const uint32_t *token_id)
 {
     static const struct given_token none = {.generated = false};
-    if (status != KTH_OK) return users_failed(cli, cli->command->name, status);
-    return report(cli, name, cli->argc == 2 ? "token revoked" : "deleted", &none);
+    const char *name = cli->argv[0];
+    struct kth_member_list *members = NULL;
+    if (!cli_connect(cli)) return CLI_USAGE;
+    /* The members come first, because the caller may be about to remove its own access. */
+    enum kth_status status = kth_cluster(cli->client, &members);
+    if (status == KTH_OK) {
+        status = token_id != NULL ? kth_user_revoke(cli->client, name, *token_id)
+                                  : kth_user_delete(cli->client, name);
+    }
+    int code = status == KTH_OK
+                   ? report(cli, name, token_id != NULL ? "token revoked" : "deleted", &none)
+                   : users_failed(cli, cli->command->name, status);
+    if (status == KTH_OK) revocation_check(cli, members);
+    kth_member_list_free(members);
+    return code;
 }
 
 static int user_revoke_run(struct cli *cli)
@@ -287,8 +346,7 @@ static int user_revoke_run(struct cli *cli)
                          "invalid token id: expected 8 hex digits, as listed by kathikon users");
     }
     uint32_t number = (uint32_t)id[0] << 24 | (uint32_t)id[1] << 16 | (uint32_t)id[2] << 8 | id[3];
-    if (!cli_connect(cli)) return CLI_USAGE;
-    return removed(cli, cli->argv[0], kth_user_revoke(cli->client, cli->argv[0], number));
+    return remove_access(cli, &number);
 }
 
 const struct cli_command command_user_revoke = {"user revoke", "NAME TOKEN-ID",
@@ -300,9 +358,7 @@ static int user_delete_run(struct cli *cli)
     if (!cli_read(cli)) return CLI_USAGE;
     int code = cli_confirm(cli, "this will delete the user '%.64s' and all of its access tokens",
                            cli->argv[0]);
-    if (code != CLI_OK) return code;
-    if (!cli_connect(cli)) return CLI_USAGE;
-    return removed(cli, cli->argv[0], kth_user_delete(cli->client, cli->argv[0]));
+    return code == CLI_OK ? remove_access(cli, NULL) : code;
 }
 
 const struct cli_command command_user_delete = {

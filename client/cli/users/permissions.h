@@ -1,8 +1,8 @@
-/* permissions.h - The caller's own permissions, with which a command explains what it has skipped.
+/* permissions.h - Interprets permissions, so that a command can explain its effects.
  *
  * The cluster responds with "not found" for a job that the caller may see but not change. The
- * permissions are fetched on first use, which keeps the client's error message. If they cannot be
- * fetched, none counts as missing. */
+ * caller's permissions are fetched on first use, which keeps the client's error message. If they
+ * cannot be fetched, none counts as missing. */
 #ifndef KTH_CLIENT_CLI_USERS_PERMISSIONS_H
 #define KTH_CLIENT_CLI_USERS_PERMISSIONS_H
 
@@ -24,5 +24,10 @@ void permission_report(const char *what, enum permission needed, struct slice qu
 /* Prints a notice if the caller may monitor @queue, but not view its jobs. An empty @queue stands
  * for any queue. */
 void permission_report_monitored(struct kth_client *client, struct slice queue);
+
+/* Returns true if replacing a user's permissions @before with @after takes away `claim:*`,
+ * `manage:*` or `cluster`, and the user's workers lose their sessions as a result.
+ * See "Sessions" in node/access/README.md. */
+bool permissions_change_ends_leases(const char *before, const char *after);
 
 #endif

@@ -138,6 +138,23 @@ for _ in 1 2; do
   [ -z "$printed" ] || fail 'a token is printed that was given'
 done
 expect_text "$scratch/out" 'as it was'
+contains "$scratch/out" warning && fail "an unchanged token causes a warning: $(cat "$scratch/out")"
+refused 0 'with a different expiry' user set ci 'enqueue:build.*' --token-from "$scratch/store" --expires 1d
+refused 0 'with a different expiry' user token ci --token-from "$scratch/store" --expires 1d
+[ "$(row '.users[] | select(.name == "ci").tokens[0].expires_at_ms')" = null ] || fail "the expiry has changed: $(row .)"
+while read -r -a words; do # Each line has the number of warnings, and the next permissions.
+  quietly "$kathikon" user set ci "${words[@]:1}"
+  [ "$(grep -c 'lose their leases' "$scratch/said")" = "${words[0]}" ] || fail "${words[*]}: $(cat "$scratch/said")"
+done <<'END'
+0 claim:*
+0 cluster
+1 claim:a
+0 claim:a manage:*
+1 claim:a inspect:*
+0 claim:*
+1 manage:*
+0 enqueue:build.*
+END
 id=$(row '.users[] | select(.name == "ci").tokens[0].id' | tr -d '"')
 "$kathikon" user token ci --token-from - <"$scratch/store" 2>/dev/null || fail 'not from stdin'
 "$kathikon" user token ci >"$scratch/second" 2>/dev/null || fail 'no second token'

@@ -1,0 +1,96 @@
+#include "client/cli/users/revocation_check.h"
+
+#include <inttypes.h>
+#include <poll.h>
+
+#include "client/cli/cluster/node_views.h"
+#include "rpc/client/os.h"
+
+#define REQUEST_MS     2000u
+#define WAIT_MS        2500u /* A follower may learn of a commit only with the next heartbeat. */
+#define FIRST_PAUSE_MS 20
+#define INDEX_UNKNOWN  UINT64_MAX
+
+struct check {
+    const struct kth_member_list *members;
+    struct node_views *views;
+    uint64_t cluster_id;
+    uint64_t index; /* The change is in the log up to this index. */
+};
+
+enum progress { APPLIED, BEHIND, UNCHECKED };
+
+static enum progress progress_of(const struct check *check, const struct kth_member *member)
+{
+    const struct node_view *view = node_views_find(check->views, member, check->cluster_id);
+    if (view == NULL) return UNCHECKED;
+    /* A caller that has removed its own access gets no index, but a rejection shows the change. */
+    if (view->has_rejected_login) return check->index == INDEX_UNKNOWN ? APPLIED : BEHIND;
+    const struct kth_member *self = view->list == NULL ? NULL : member_self(view->list);
+    if (self == NULL || self->id != member->id || view->cluster_id != check->cluster_id) {
+        return UNCHECKED;
+    }
+    return self->applied_index >= check->index ? APPLIED : BEHIND;
+}
+
+/* Asks all nodes, and returns true if one of them responds but is behind. */
+static bool ask_nodes(const struct cli *cli, struct check *check)
+{
+    if (check->views != NULL) node_views_free(check->views);
+    check->views = node_views_new(cli, 0, REQUEST_MS);
+    node_views_add_members(check->views, check->members, check->cluster_id);
+    for (size_t i = 0; i < check->members->count; i++) {
+        if (progress_of(check, &check->members->members[i]) == BEHIND) return true;
+    }
+    return false;
+}
+
+static void warn(const struct check *check)
+{
+    bool has_warned = false;
+    for (size_t i = 0; i < check->members->count; i++) {
+        const struct kth_member *member = &check->members->members[i];
+        enum progress progress = progress_of(check, member);
+        if (progress == APPLIED) continue;
+        const struct node_view *view = node_views_find(check->views, member, check->cluster_id);
+        if (progress == BEHIND && check->index != INDEX_UNKNOWN) {
+            cli_message("warning: node %" PRIu64 " has not applied the change", member->id);
+        } else {
+            const char *why = view == NULL ? "its address is unknown" : view->error;
+            cli_message("warning: node %" PRIu64 " may not have applied the change%s%s", member->id,
+                        why[0] == '\0' ? "" : ": ", why);
+        }
+        has_warned = true;
+    }
+    if (!has_warned) return;
+    cli_message(
+        "until such a node catches up, it still serves stale reads and backups to the removed "
+        "credentials; if they have leaked, stop that node or block its client and HTTP ports "
+        "(kathikon cluster status shows its progress)");
+}
+
+void revocation_check(const struct cli *cli, const struct kth_member_list *members)
+{
+    struct check check = {.members = members,
+                          .cluster_id = cli->client->engine.calls.cluster_id,
+                          .index = INDEX_UNKNOWN};
+    struct kth_member_list *current = NULL;
+    struct kth_stats stats;
+    uint64_t end_ms = os_now_ms() + WAIT_MS;
+    kth_client_set_timeout(cli->client, REQUEST_MS);
+    kth_client_set_stale(cli->client, false);
+    if (kth_stats(cli->client, &stats) == KTH_OK) {
+        check.index = stats.applied_index;
+        /* The first list may have come from a lagging node. */
+        if (kth_cluster(cli->client, &current) == KTH_OK) check.members = current;
+    }
+    if (check.members->count > 1) {
+        for (int pause_ms = FIRST_PAUSE_MS; ask_nodes(cli, &check) && os_now_ms() < end_ms;) {
+            (void)poll(NULL, 0, pause_ms);
+            pause_ms += FIRST_PAUSE_MS;
+        }
+        warn(&check);
+        node_views_free(check.views);
+    }
+    kth_member_list_free(current);
+}
