@@ -284,6 +284,8 @@ static void finish_all(struct call_engine *calls, enum kth_status status)
  * first address may have passed to a cluster with other users. */
 static void give_up_if_hopeless(struct call_engine *calls, enum kth_status status)
 {
+    /* Only a lagging node's own HTTP port gets this status, and that port cannot change nodes. */
+    if (status == KTH_ERR_BEHIND) finish_all(calls, KTH_ERR_UNAVAILABLE);
     if (status != KTH_ERR_VERSION && status != KTH_ERR_REFUSED) {
         calls->rejections = 0;
         return;

@@ -6,8 +6,7 @@
 #include "client/cli/cluster/node_views.h"
 #include "rpc/client/os.h"
 
-#define REQUEST_MS     2000u
-#define WAIT_MS        2500u /* A follower may learn of a commit only with the next heartbeat. */
+#define WAIT_MS        2000u /* A follower may learn of a commit only with the next heartbeat. */
 #define FIRST_PAUSE_MS 20
 #define INDEX_UNKNOWN  UINT64_MAX
 
@@ -16,6 +15,8 @@ struct check {
     struct node_views *views;
     uint64_t cluster_id;
     uint64_t index; /* The change is in the log up to this index. */
+    bool is_own;    /* The caller has removed its own access, so it cannot learn the index. */
+    uint32_t timeout_ms;
 };
 
 enum progress { APPLIED, BEHIND, UNCHECKED };
@@ -24,8 +25,7 @@ static enum progress progress_of(const struct check *check, const struct kth_mem
 {
     const struct node_view *view = node_views_find(check->views, member, check->cluster_id);
     if (view == NULL) return UNCHECKED;
-    /* A caller that has removed its own access gets no index, but a rejection shows the change. */
-    if (view->has_rejected_login) return check->index == INDEX_UNKNOWN ? APPLIED : BEHIND;
+    if (view->has_rejected_login) return check->is_own ? APPLIED : BEHIND;
     const struct kth_member *self = view->list == NULL ? NULL : member_self(view->list);
     if (self == NULL || self->id != member->id || view->cluster_id != check->cluster_id) {
         return UNCHECKED;
@@ -37,7 +37,7 @@ static enum progress progress_of(const struct check *check, const struct kth_mem
 static bool ask_nodes(const struct cli *cli, struct check *check)
 {
     if (check->views != NULL) node_views_free(check->views);
-    check->views = node_views_new(cli, 0, REQUEST_MS);
+    check->views = node_views_new(cli, 0, check->timeout_ms);
     node_views_add_members(check->views, check->members, check->cluster_id);
     for (size_t i = 0; i < check->members->count; i++) {
         if (progress_of(check, &check->members->members[i]) == BEHIND) return true;
@@ -73,13 +73,16 @@ void revocation_check(const struct cli *cli, const struct kth_member_list *membe
 {
     struct check check = {.members = members,
                           .cluster_id = cli->client->engine.calls.cluster_id,
-                          .index = INDEX_UNKNOWN};
+                          .index = INDEX_UNKNOWN,
+                          .timeout_ms = cli->timeout_ms < WAIT_MS ? cli->timeout_ms : WAIT_MS};
     struct kth_member_list *current = NULL;
     struct kth_stats stats;
-    uint64_t end_ms = os_now_ms() + WAIT_MS;
-    kth_client_set_timeout(cli->client, REQUEST_MS);
+    uint64_t end_ms = os_now_ms() + check.timeout_ms;
+    kth_client_set_timeout(cli->client, check.timeout_ms);
     kth_client_set_stale(cli->client, false);
-    if (kth_stats(cli->client, &stats) == KTH_OK) {
+    enum kth_status status = kth_stats(cli->client, &stats);
+    check.is_own = status == KTH_ERR_REFUSED;
+    if (status == KTH_OK) {
         check.index = stats.applied_index;
         /* The first list may have come from a lagging node. */
         if (kth_cluster(cli->client, &current) == KTH_OK) check.members = current;

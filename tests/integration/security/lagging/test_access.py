@@ -108,7 +108,11 @@ class LaggingNodeTest(unittest.TestCase):
 
     def test_a_node_with_a_full_disk(self):
         self.check_access(self.cluster.fill_disk)
-        self.cluster.third.wait_ready()
+        cluster = self.cluster
+        cluster.third.wait_ready()
+        status, problem = cluster.request("GET", "whoami?timeout_ms=600000", token=self.token_file.read_text(), node=cluster.third)
+        self.assertEqual((status, problem["type"]), (503, "urn:kathikon:unavailable"))
+        self.assertEqual(cluster.request("GET", "whoami", token="kth_malformed", node=cluster.third)[0], 401)
 
     def test_a_node_with_a_hung_disk(self):
         self.check_access(self.cluster.hang_disk)
