@@ -1,7 +1,7 @@
 """The watchdog process. It renews leases even while a handler holds the GIL, and reports a crashed or hung worker.
 
 The two processes exchange JSON lines, each about one of the worker's pools. A line from the worker holds the pool's full
-state: {"pool", "session", "number", "who", "headers", "cluster", "every", "ends", "groups", "limits"}. The worker replies
+state: {"pool", "session", "number", "who", "headers", "token_file", "cluster", "every", "ends", "groups", "limits"}. The worker replies
 to every line from the watchdog, so a missing reply means that the worker is blocked. The exception is the question
 {"pool", "asked"}, which the watchdog returns at once with the time of its latest renewal. Durations are in seconds.
 """
@@ -34,13 +34,20 @@ CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; by then a ses
 
 
 class Forwarded(Secret):
-    """The access token and the process id that the worker last sent."""
+    """The access token and the process id that the worker last sent. A valid token file takes precedence, because it may be newer."""
 
     def __init__(self) -> None:
         self.latest: dict[str, str] = {}
+        super().__init__()
+
+    def follow(self, worker: dict[str, Any]) -> None:
+        self.latest, self._file = worker["headers"], worker.get("token_file")
 
     def headers(self) -> dict[str, str]:
-        return self.latest
+        try:
+            return {**self.latest, **super().headers()}
+        except errors.Invalid:
+            return self.latest
 
 
 class Keeper:
@@ -160,7 +167,7 @@ class PoolKeeper(threading.Thread):
             self.wish = None
         if worker["cluster"] != self.worker.get("cluster"):
             self.transport.settings.cluster.id = worker["cluster"]
-        self.secret.latest = worker["headers"]
+        self.secret.follow(worker)
         self.worker, self.awaiting_since = worker, None
 
     def send(self, **fields: Any) -> None:

@@ -52,6 +52,10 @@ class Secret:
             raise Invalid(f"{where} does not contain a valid access token", field="token")
         return {"Authorization": f"Bearer {token}"}
 
+    def path(self) -> str | None:
+        """Return the path of the token file, if there is one."""
+        return self._file
+
     def _read(self, file: str) -> str:
         if re.match(r"kthn?_", file):  # a "file not found" error would reveal the token
             raise Invalid("expected the path of a token file, not the access token itself", field="token_file")
@@ -70,7 +74,7 @@ class LastGood(Secret):
     """A Secret for long-running workers. It keeps using the last valid token while the token file is invalid."""
 
     def __init__(self, secret: Secret) -> None:
-        self._secret = secret
+        self._secret, self._file = secret, secret.path()
         self._good = secret.headers()
 
     def headers(self) -> dict[str, str]:

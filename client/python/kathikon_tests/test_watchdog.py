@@ -123,6 +123,15 @@ class KeeperTest(unittest.TestCase):
         self.end()
         self.assertEqual(paths.count("/v1/sessions/s"), 1)
 
+    def test_it_uses_a_rotated_token_file_without_waiting_for_the_worker(self):
+        self.addCleanup(self.end)
+        file = self.enterContext(tempfile.NamedTemporaryFile(buffering=0))
+        self.tell(headers={"Authorization": "Bearer kth_old"}, token_file=file.name)
+        self.hear()
+        self.assertEqual(self.keeper.pools[0].secret.headers(), {"Authorization": "Bearer kth_old"})
+        file.write(b"kth_new")
+        self.assertEqual(self.keeper.pools[0].secret.headers(), {"Authorization": "Bearer kth_new"})
+
     def test_a_stalled_poll_delays_no_heartbeat(self):
         pool, stalled, resume = self.keeper.pools[0], threading.Event(), threading.Event()
         self.addCleanup(self.end)

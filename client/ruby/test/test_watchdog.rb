@@ -53,6 +53,15 @@ class WatchdogTest < Minitest::Test
     assert_equal %w[POST PUT POST], methods
   end
 
+  def test_it_uses_a_rotated_token_file_without_waiting_for_the_worker
+    Dir.mktmpdir do |directory|
+      after(nil, headers: { "Authorization" => "Bearer kth_old" }, token_file: "#{directory}/clé".b.dump)
+      assert_equal({ "Authorization" => "Bearer kth_old" }, @watchdog.headers)
+      File.write("#{directory}/clé", "kth_new")
+      assert_equal({ "Authorization" => "Bearer kth_new" }, @watchdog.headers)
+    end
+  end
+
   def test_a_stalled_poll_delays_no_heartbeat
     methods, resume = [], Queue.new
     Kathikon::Transport.recorder = lambda do |method, *|

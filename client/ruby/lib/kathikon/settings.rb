@@ -121,6 +121,8 @@ module Kathikon
       found == text ? text : plain(found)
     end
 
+    attr_reader :file
+
     def initialize(token, file, environment)
       # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
       # it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. KATHIKON_USER_TOKEN is

@@ -27,7 +27,13 @@ module Kathikon
     # Returns when the last successful heartbeat was sent, and when the first later heartbeat was sent, if any.
     def renewal = { renewed: @renewed_at || 0.0, tried: @tried_at }
 
-    def headers = @worker["headers"]
+    # Returns the headers that the worker last sent. A valid token file takes precedence, because it may be newer.
+    def headers
+      @worker["headers"].merge(Secret.new(nil, @worker["token_file"]&.undump, {}).headers)
+    rescue Invalid
+      @worker["headers"]
+    end
+
     def update(state) = change { @unread = state }
     def note_exit = change { @exited = true }
 
