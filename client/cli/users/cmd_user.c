@@ -112,14 +112,17 @@ static int report(const struct cli *cli, const char *name, const char *done,
     return CLI_OK;
 }
 
-/* Returns true if @user, which may be NULL, already has @token with a different expiry. */
+/* Returns true if @user, which may be NULL, already has @token with a different expiry. A
+ * repeated command computes a slightly later expiry, so 1% of the duration is no difference. */
 static bool has_other_expiry(const struct kth_user *user, const struct given_token *token)
 {
     uint8_t hash[SECRET_HASH_BYTES];
     if (user == NULL || !secret_hash(slice_text(token->text), hash)) return false;
     for (uint32_t i = 0; i < user->token_count; i++) {
         if (user->tokens[i].id != user_token_id(hash)) continue;
-        return user->tokens[i].expires_at_ms != token->expires_at_ms;
+        uint64_t stored_ms = user->tokens[i].expires_at_ms;
+        return stored_ms > token->expires_at_ms ||
+               token->expires_at_ms - stored_ms > expires_ms / 100;
     }
     return false;
 }

@@ -142,6 +142,8 @@ contains "$scratch/out" warning && fail "an unchanged token causes a warning: $(
 refused 0 'with a different expiry' user set ci 'enqueue:build.*' --token-from "$scratch/store" --expires 1d
 refused 0 'with a different expiry' user token ci --token-from "$scratch/store" --expires 1d
 [ "$(row '.users[] | select(.name == "ci").tokens[0].expires_at_ms')" = null ] || fail "the expiry has changed: $(row .)"
+quietly "$kathikon" user token mailer --token-from "$scratch/mailer" --expires 30d
+contains "$scratch/said" 'different expiry' && fail 'a repeated --expires causes a warning'
 while read -r -a words; do # Each line has the number of warnings, and the next permissions.
   quietly "$kathikon" user set ci "${words[@]:1}"
   [ "$(grep -c 'lose their leases' "$scratch/said")" = "${words[0]}" ] || fail "${words[*]}: $(cat "$scratch/said")"
