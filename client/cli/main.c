@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
@@ -115,14 +116,14 @@ static int cli_run(struct cli *cli)
     return command_run(cli);
 }
 
-/* Flushes stdout and returns the final exit code. If output was lost, for example on a full disk,
+/* Closes stdout and returns the final exit code. If output was lost, for example on a full disk,
  * CLI_OK, CLI_CANCELLED and CLI_DISCARDED become CLI_REFUSED. Other exit codes are kept, because
  * they tell the caller whether the request was sent. */
 static int output_end(int code)
 {
     bool lost = ferror(stdout) != 0;
     errno = 0;
-    if (fflush(stdout) != 0) lost = true;
+    if (fflush(stdout) != 0 || close(STDOUT_FILENO) != 0) lost = true;
     if (!lost) return code;
     /* errno is lost if the write failed earlier, inside the command. */
     const char *why = "the pipe is closed or the disk is full";

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/queries/operate.h"
@@ -243,4 +244,10 @@ const char *size_text(uint64_t bytes, char text[SIZE_TEXT_SIZE])
     double amount = (double)bytes / (double)((uint64_t)1 << (10 * unit));
     (void)snprintf(text, SIZE_TEXT_SIZE, "%.*f %s", unit == 0 ? 0 : 1, amount, units[unit]);
     return text;
+}
+
+bool output_check_close(int fd)
+{
+    int copy = dup(fd);
+    return copy >= 0 && close(copy) == 0;
 }

@@ -76,4 +76,9 @@ const char *relative_text(uint64_t ms, uint64_t now_ms, char text[RELATIVE_TEXT_
 #define SIZE_TEXT_SIZE 32
 const char *size_text(uint64_t bytes, char text[SIZE_TEXT_SIZE]);
 
+/* Returns false and sets errno if closing @fd would fail. NFS and mounted object stores can report
+ * a failed write only then. The descriptor stays open and keeps its flock(), but an object store
+ * accepts no further writes. */
+bool output_check_close(int fd);
+
 #endif

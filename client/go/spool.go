@@ -164,13 +164,16 @@ func (s *Spool) writeFile(name string, text []byte) (isVisible bool, err error) 
 	if err != nil {
 		return false, err
 	}
-	defer file.Close()
 	// Chmod overrides the umask, because the relay may be another user in the group.
 	if err = file.Chmod(0o640); err == nil {
 		_, err = file.Write(text)
 	}
 	if err == nil {
 		err = file.Sync()
+	}
+	// Some file systems report a failed write only when the file is closed.
+	if closeErr := file.Close(); err == nil {
+		err = closeErr
 	}
 	if err == nil {
 		err = os.Rename(hidden, filepath.Join(s.directory, name))

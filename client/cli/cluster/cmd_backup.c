@@ -140,7 +140,7 @@ static int bytes_write(void *context, const void *bytes, size_t size)
 static bool file_publish(struct backup_file *file)
 {
     char directory[PATH_MAX];
-    if (!file_sync(file)) return false;
+    if (!file_sync(file) || !output_check_close(file->fd)) return false;
     if (file->streams) return true;
     part_owned = NULL;
     if (rename(file->part, file->name) != 0) return false;

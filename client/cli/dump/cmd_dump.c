@@ -1,6 +1,9 @@
 /* cmd_dump.c - `kathikon cluster dump`: exports queues, schedules and jobs as JSON Lines, for
  * migration to another version or system. cmd_load.c imports them. */
+#include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "client/cli/cluster/stale_warning.h"
 #include "client/cli/commands.h"
@@ -135,6 +138,16 @@ static int print_summary(const struct dump_jobs *jobs)
     return CLI_REFUSED;
 }
 
+/* Returns true once stdout has the whole dump. A file is synced, because the operator's next step
+ * may be to delete the node's data. */
+static bool dump_store(void)
+{
+    struct stat info;
+    if (ferror(stdout) != 0 || fflush(stdout) != 0) return false;
+    if (fstat(STDOUT_FILENO, &info) != 0 || !S_ISREG(info.st_mode)) return true;
+    return (fdatasync(STDOUT_FILENO) == 0 || errno == EINVAL) && output_check_close(STDOUT_FILENO);
+}
+
 static int dump_run(struct cli *cli)
 {
     struct dump_jobs jobs;
@@ -146,7 +159,7 @@ static int dump_run(struct cli *cli)
     if (status == KTH_OK) status = schedules_put(&jobs);
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
     dump_jobs_end(&jobs, status == KTH_OK);
-    if (ferror(stdout) != 0 || fflush(stdout) != 0) {
+    if (!dump_store()) {
         cli_message("cluster dump: cannot write to standard output, so the dump is incomplete; "
                     "check for a full disk or a closed pipe");
         return CLI_REFUSED;

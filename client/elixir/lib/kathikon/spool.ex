@@ -210,8 +210,9 @@ defmodule Kathikon.Spool do
   defp open(path, modes, function) do
     with {:ok, file} <- :file.open(path, [:raw | modes]) do
       result = function.(file)
-      :file.close(file)
-      result
+      # Some file systems report a failed write only when the file is closed.
+      closed = :file.close(file)
+      with :ok <- result, do: closed
     end
   end
 end

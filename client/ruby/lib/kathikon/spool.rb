@@ -101,6 +101,7 @@ module Kathikon
         file.chmod(0o640) # override the umask, because the relay may be another user in the group
         file.write(text)
         file.fdatasync
+        file.close # some file systems report a failed write only now
         File.rename(hidden, "#{@directory}/#{name}")
       rescue Exception
         File.unlink(hidden) if File.exist?(hidden)
