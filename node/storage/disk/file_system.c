@@ -2,6 +2,8 @@
 
 #include <linux/magic.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
 #ifndef FUSE_SUPER_MAGIC /* Older kernel headers lack it. */
@@ -15,6 +17,8 @@
  * - btrfs reports new and preallocated extents as mapped (btrfs_dio_iomap_begin()), so their metadata
  *   is not synced if the disk supports FUA or has no write cache.
  * - FUSE, and therefore virtiofs, syncs only synchronous writes (fuse_direct_IO()).
+ * - 9p ignores the flag, and statfs() reports the type of the server's file system. A real ext4 or
+ *   xfs is on a block device, while Linux gives every mount without one the major number 0.
  * - An overlay behaves like the underlying file system, which can be of any type.
  *
  * The other types are unverified. The writer thread is safe on all of them. */
@@ -35,15 +39,17 @@ static const struct {
     {0xca451a4e, false, "bcachefs"},
 };
 
-struct file_system file_system_known(uint32_t magic)
+struct file_system file_system_known(uint32_t magic, dev_t device)
 {
     bool is_btrfs = magic == BTRFS_SUPER_MAGIC;
     struct file_system info = {.hides_quotas = is_btrfs, .inlines_small_files = is_btrfs};
     (void)snprintf(info.name, sizeof(info.name), "0x%x", magic);
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         if (known[i].magic != magic) continue;
-        (void)snprintf(info.name, sizeof(info.name), "%s", known[i].name);
-        info.syncs_writes = known[i].syncs_writes;
+        bool is_remote = known[i].syncs_writes && major(device) == 0;
+        (void)snprintf(info.name, sizeof(info.name), "%s%s", is_remote ? "remote-" : "",
+                       known[i].name);
+        info.syncs_writes = known[i].syncs_writes && !is_remote;
     }
     return info;
 }
@@ -51,6 +57,9 @@ struct file_system file_system_known(uint32_t magic)
 struct file_system file_system_of(int dir_fd)
 {
     struct statfs info = {.f_type = 0};
+    struct stat directory = {.st_dev = 0};
+    /* After a failure, the zeros describe a file system that is not known to be safe. */
     (void)fstatfs(dir_fd, &info);
-    return file_system_known((uint32_t)info.f_type);
+    (void)fstat(dir_fd, &directory);
+    return file_system_known((uint32_t)info.f_type, directory.st_dev);
 }

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define FILE_SYSTEM_NAME_MAX 24u
 
@@ -22,7 +23,8 @@ struct file_system {
 /* Returns the properties of the file system that holds @dir_fd. */
 struct file_system file_system_of(int dir_fd);
 
-/* Returns the properties of the file system type @magic, from statfs(2). */
-struct file_system file_system_known(uint32_t magic);
+/* Returns the properties of a file system with the type @magic, from statfs(2), on @device, from
+ * stat(2). */
+struct file_system file_system_known(uint32_t magic, dev_t device);
 
 #endif

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -30,10 +31,23 @@ TEST(the_ring_is_taken_where_it_is_known_to_sync)
         {OVERLAYFS_SUPER_MAGIC, "overlay", false}, {0x12345678, "0x12345678", false},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct file_system about = file_system_known(cases[i].magic);
+        struct file_system about = file_system_known(cases[i].magic, makedev(8, 1));
         assert_string_equal(about.name, cases[i].name);
         if (about.syncs_writes != cases[i].syncs) fail_msg("%s", about.name);
     }
+}
+
+TEST(a_shared_directory_does_not_pass_for_the_file_system_of_its_host)
+{
+    const dev_t anonymous = makedev(0, 300);
+    struct file_system ext4 = file_system_known(EXT4_SUPER_MAGIC, anonymous);
+    assert_false(ext4.syncs_writes);
+    assert_string_equal(ext4.name, "remote-ext4");
+    assert_false(file_system_known(XFS_SUPER_MAGIC, anonymous).syncs_writes);
+    /* A real btrfs has such a device number too. */
+    struct file_system btrfs = file_system_known(BTRFS_SUPER_MAGIC, anonymous);
+    assert_true(btrfs.hides_quotas);
+    assert_string_equal(btrfs.name, "btrfs");
 }
 
 /* ---- On FUSE ---- */
