@@ -16,9 +16,10 @@ _Noreturn static void exit_after_loss(struct node *node, const struct error *err
 {
     log_write(node->log, LOG_LEVEL_ERROR, "node",
               "event=data_lost why=\"%s\" text=\"the node stops, because it would acknowledge "
-              "writes that a restart cannot find. If the data was moved, move it back and start "
-              "the node. If only LOCK is missing, start the node. Otherwise start the node with "
-              "--rejoin, or restore a backup if no other node has the data\"",
+              "writes that a restart cannot find. If a volume was mounted late or unmounted, check "
+              "the mount and restart the node. If the data was moved, move it back and start the "
+              "node. If only LOCK is missing, start the node. Only if the data is permanently "
+              "lost, run kathikond --rejoin, or restore a backup if no other node has the data\"",
               err->text);
     notify("STATUS=%s", err->text);
     log_end(node->log);
