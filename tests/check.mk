@@ -238,6 +238,14 @@ SEEDED := $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/
 $(call passed,explore): tests/explore.sh $(SEEDED)
 	@EXPLORE_SEEDS=1 $(TEST) $@ $< 1 1
 
+# ---- File systems that lose or reject writes ----
+
+DISK_TESTS := disks/failed_close disks/power_cuts
+$(call passed,$(DISK_TESTS)): $(B)/logs/%.log: tests/%.py $(PROGRAMS) $(call texts,tests/disks tests/integration/harness)
+	@$(TEST) $@ $< $(ARGUMENTS)
+$(call passed,disks/failed_close): $(call texts,$(PACKAGES:%=client/%))
+$(call passed,disks/power_cuts): private ARGUMENTS := --seed 1 --cuts 1 control/nobarrier ext4/moved
+
 # ---- Sanitizers and libFuzzer ----
 
 # What CI runs in each instrumented variant. The asan variant is built with clang, which also reports different warnings than gcc.
@@ -295,7 +303,7 @@ $(call passed,lint/self_test): $(sort $(call texts,tests/lint tests/support)) Ma
 # ---- The goals ----
 
 # The quick linters come first. The tests that mostly wait follow, so that those that only compute fill the end of the run.
-WAITING   := new_machine $(NODE_TESTS) $(NO_RELEASES) $(CHAOS_TESTS) explore
+WAITING   := new_machine $(NODE_TESTS) $(NO_RELEASES) $(CHAOS_TESTS) $(DISK_TESTS) explore
 COMPUTING := lint/self_test deb $(SIM_REST) year/365 $(LINT_COSTLY) counts valgrind $(SIM_FIRST) year/45 $(FAST)
 # Tests write no bytecode, so each of their Python processes would compile the package again.
 bytecode:
