@@ -32,7 +32,9 @@ type Batch struct {
 type memberKeys struct {
 	batchID string
 	count   atomic.Int64
-	given   sync.Map // maps a member's random id to the key that replaced it
+	members int64        // the size of the batch when this call found it
+	skipped atomic.Int64 // jobs that were not sent, because the batch was closed
+	given   sync.Map     // maps a member's random id to the key that replaced it
 }
 
 // NewBatch holds the options for creating a batch.
@@ -117,7 +119,7 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 		return made, &Error{Kind: ErrConflict, Type: "cancelled",
 			Detail: fmt.Sprintf("batch %s with the key %q was cancelled; use another key to start again", made.ID, batch.Key)}
 	}
-	made.keys, made.isFilled = &memberKeys{batchID: made.ID}, made.State != "open"
+	made.keys, made.isFilled = &memberKeys{batchID: made.ID, members: int64(made.Members)}, made.State != "open"
 	return made, nil
 }
 
@@ -203,6 +205,16 @@ func (b *Batch) withKey(job NewJob) NewJob {
 		job.ID, job.Key = "", key.(string)
 	}
 	return job
+}
+
+// skip counts a job that is not sent to the closed batch, and warns about the first job beyond its
+// members.
+func (b *Batch) skip(job encodedJob) {
+	if b.keys.skipped.Add(1) == b.keys.members+1 {
+		b.client.log.Warn("kathikon: the batch was closed with fewer members, so this job and any later jobs may be missing. "+
+			"Unless they were duplicates, enqueue the extra jobs in a batch with another key",
+			"batch", b.keys.batchID, "members", b.keys.members, "job", job.ID, "task", job.Task)
+	}
 }
 
 // membership returns the id and lease token of the running job if that job is a member of the

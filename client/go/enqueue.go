@@ -59,6 +59,7 @@ func enqueue[R any](ctx context.Context, c *Client, job NewJob, batch *Batch) (*
 // send enqueues one prepared job.
 func send[R any](ctx context.Context, c *Client, call *fileNames, job encodedJob, batch *Batch) (Job[R], error) {
 	if batch != nil && batch.isFilled {
+		batch.skip(job)
 		return Job[R]{ID: job.ID, Outcome: "exists", client: c}, nil
 	}
 	var stored receipt

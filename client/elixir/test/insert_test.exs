@@ -162,6 +162,22 @@ defmodule InsertTest do
     assert {:ok, %{"members" => 3}} = Kathikon.request("GET", "/v1/batches/#{batch}")
   end
 
+  test "a closed batch warns once about jobs beyond its members, even if it is nested" do
+    fill = fn count ->
+      insert = &Kathikon.insert_all(for(_ <- 1..count, do: Job.build(MyWorker, %{}, queue: :short)), batch: &1)
+      {:ok, _} = Kathikon.batch([key: "short"], insert)
+      {:ok, _} = Kathikon.batch([key: "short outer"], &Kathikon.batch([outer: &1], insert))
+    end
+
+    Logs.subscribe()
+
+    for {count, warnings} <- [{2, 0}, {2, 0}, {4, 2}] do
+      fill.(count)
+      {:messages, messages} = Process.info(self(), :messages)
+      assert length(for {:log, line} <- messages, line =~ "closed with only 2 members", do: line) == warnings
+    end
+  end
+
   test "a duplicate in a batch is a warning, or an error on request" do
     job = fn -> Job.build(MyWorker, %{}, queue: :held, unique: "held") end
     {:ok, %{id: holder}} = Kathikon.insert(job.())

@@ -44,7 +44,8 @@ export async function openBatch(client, options, fill) {
   if (isKeyed && stored.need === cancelledNeed) {
     throw new Conflict(`batch ${stored.id} with the key ${JSON.stringify(key)} was cancelled; use another key to start over`, {type: "state", status: 409});
   }
-  const batch = new Batch(client, stored.id || id, {callbackId: stored.job_id, isKeyed, isFilled: isKeyed && stored.state !== "open", duplicates});
+  const isFilled = isKeyed && stored.state !== "open";
+  const batch = new Batch(client, stored.id || id, {callbackId: stored.job_id, isKeyed, isFilled, size: stored.members, duplicates});
   if (!fill) return batch;
   try {
     await fill(batch);
@@ -58,10 +59,10 @@ export async function openBatch(client, options, fill) {
 }
 
 export class Batch {
-  // isFilled: an earlier call with the same key has already added the members and closed the batch.
-  constructor(client, id, {callbackId, isKeyed = false, isFilled = false, duplicates} = {}) {
+  // isFilled: an earlier call with the same key has already added `size` members and closed the batch.
+  constructor(client, id, {callbackId, isKeyed = false, isFilled = false, size, duplicates} = {}) {
     Object.defineProperty(this, "client", {value: client});
-    Object.defineProperty(this, "filling", {value: {isKeyed, isFilled, duplicates, position: 0, keys: new WeakMap()}});
+    Object.defineProperty(this, "filling", {value: {isKeyed, isFilled, size, duplicates, position: 0, skipped: 0, keys: new WeakMap()}});
     Object.defineProperty(this, "callbackId", {value: callbackId});
     this.id = id;
   }
@@ -82,11 +83,19 @@ export class Batch {
     return withId({...member, id: undefined, key: keys.get(job)});
   }
 
+  // Counts a job that is not sent to the closed batch, and warns about the first job beyond its members.
+  _skip(job) {
+    if (this.filling.skipped++ !== this.filling.size) return;
+    process.emitWarning(`batch ${this.id} was closed with only ${this.filling.size} members, so job ${job.id} (${job.worker}) and any ` +
+      "later jobs may be missing. Unless they were duplicates, enqueue the extra jobs in a batch with another key");
+  }
+
   async enqueue(worker, args, options) {
     const {job, signal} = parseEnqueueArgs(worker, args, options);
     const member = this._member(job);
-    if (this.filling.isFilled) return new Job(this.client, {id: member.id, outcome: "exists"});
-    return this.client.enqueue(member, {signal, duplicates: this.filling.duplicates});
+    if (!this.filling.isFilled) return this.client.enqueue(member, {signal, duplicates: this.filling.duplicates});
+    this._skip(member);
+    return new Job(this.client, {id: member.id, outcome: "exists"});
   }
 
   async enqueueMany(jobs, options) {
@@ -95,7 +104,10 @@ export class Batch {
     };
     if (!this.filling.isFilled) return this.client.enqueueMany(own(this), {...options, duplicates: this.filling.duplicates});
     let exists = 0;
-    for (const all = own(this); !(await all.next()).done; ) exists += 1;
+    for await (const member of own(this)) {
+      this._skip(member);
+      exists += 1;
+    }
     return {new: 0, exists, spooled: 0, duplicates: new Map()};
   }
 

@@ -167,6 +167,16 @@ test("a member of a keyed batch can be sent twice, and can be a dependency", asy
   assert.deepEqual([again.id, again.outcome, (await stored(batch)).members], [id, "exists", 2]);
 });
 
+test("a closed batch warns once about jobs beyond its members", async (t) => {
+  const warnings = [];
+  t.mock.method(process, "emitWarning", (text) => warnings.push(text));
+  const fill = () => client.batch({key: "short"}, (open) => open.enqueueMany([{...idle}, {...idle}]));
+  const batch = await fill().then(fill);
+  const {id} = await batch.enqueue({...idle});
+  await batch.enqueue({...idle});
+  assert.deepEqual(warnings.map((text) => text.includes(`only 2 members, so job ${id}`)), [true]);
+});
+
 test("a store that a job enters does not reach the other jobs of its claim", async (t) => {
   const tenant = new AsyncLocalStorage();
   const {worker} = working(t, {concurrency: 2});

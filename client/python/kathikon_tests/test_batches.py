@@ -43,6 +43,15 @@ class KeyedBatchTest(unittest.TestCase):
         self.assertEqual(repeated, [["exists"] * 3, (0, 2)])
         self.assertEqual((record(batch)["state"], record(batch)["members"]), ("closed", 5))
 
+    def test_a_closed_batch_warns_once_about_jobs_beyond_its_members(self):
+        for _ in range(2):
+            with self.assertNoLogs("kathikon", "WARNING"), client.batch(key="short") as batch:
+                batch.enqueue_many([idle(1), idle(2)])
+        with self.assertLogs("kathikon", "WARNING") as logs:
+            extra = [batch.enqueue(idle(n)) for n in (3, 4)]
+        self.assertEqual(len(logs.output), 1)
+        self.assertIn(f"only 2 members, so job {extra[0].id}", logs.output[0])
+
     def test_ids_follow_the_formula_that_all_packages_share(self):
         by_header = client.transport.call("POST", "/v1/batches", {}, headers={"Idempotency-Key": "shared"})
         batch, job = client.batch(key="shared"), idle(0)

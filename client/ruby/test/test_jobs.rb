@@ -22,6 +22,14 @@ class JobsTest < Minitest::Test
     assert_raises(TypeError) { Kathikon::NewJob.new("w", delay: "5").body }
   end
 
+  def test_a_lock_type_of_sidekiq_stays_a_key_and_warns_once
+    logged, keys = [], [:until_executed, :until_executed, "while_executing", :until_friday]
+    Replace.during(Kathikon, :log, ->(_, text) { logged << text }) do
+      keys.each { |key| assert_equal key, Fragile.set(unique: key).job.body["unique_key"] }
+    end
+    assert_equal %w[until_executed while_executing], logged.join.scan(/fragile: `unique: :(\w+)`/).flatten
+  end
+
   def test_groups_and_expiry_become_keys_of_the_api
     job = Kathikon::NewJob.new("w", group: 7, group_limit: 2, group_ordered: false, group_rate: [100, 60], expires_in: 1.5, expires_at: Time.at(2))
     assert_equal({ "group" => "7", "group_limit" => 2, "group_rate_count" => 100, "group_rate_period_ms" => 60_000, "expires_in_ms" => 1500,

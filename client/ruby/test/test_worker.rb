@@ -246,6 +246,15 @@ class WorkerTest < Minitest::Test
     end
   end
 
+  def test_a_closed_batch_warns_once_about_jobs_beyond_its_members
+    logged = []
+    Replace.during(Kathikon, :log, ->(_, text) { logged << text }) do
+      batch = Array.new(2) { client.batch(key: "short") { |open| open.enqueue_many([job, job]) } }.last
+      third, = Array.new(2) { batch.enqueue(job) }
+      assert_equal [[third.id]], logged.join.scan(/only 2 members, so job (\h+)/)
+    end
+  end
+
   def test_one_stop_ends_a_worker_that_was_started_twice
     worker, others = Kathikon::Worker.new(queues: ["unused"]), Kathikon::Engine.running
     2.times do

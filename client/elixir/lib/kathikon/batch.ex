@@ -8,7 +8,8 @@ defmodule Kathikon.Batch do
   # - positions: an ETS table that counts the members that get their key from the batch, and maps
   #   their random ids to their new ids; nil if the batch has no key
   # - filled: an earlier attempt has closed the batch, so nothing is sent
-  defstruct [:id, :client, :positions, :duplicates, filled: false]
+  # - members: the size of the batch when this attempt found it, or nil if that is unknown
+  defstruct [:id, :client, :positions, :duplicates, :members, filled: false]
 
   @options [:then, :when, :if_failed, :note, :need, :key, :outer, :duplicates, :client]
   # The value of `need` in a cancelled batch.
@@ -47,7 +48,7 @@ defmodule Kathikon.Batch do
     body = if options[:then], do: Map.put(body, :job, Job.later_body(options[:then])), else: body
 
     if outer && outer.filled do
-      {:ok, %{batch | filled: true}, key}
+      {:ok, %{batch | filled: true, members: members(client, batch.id)}, key}
     else
       body = Map.merge(body, membership(client, options[:outer]))
 
@@ -55,12 +56,19 @@ defmodule Kathikon.Batch do
         {:ok, %{"need" => @cancelled, "id" => id}} ->
           {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
 
-        {:ok, %{"id" => id, "state" => state}} ->
-          {:ok, %{batch | id: id, filled: key != nil and state != "open"}, key}
+        {:ok, %{"id" => id, "state" => state} = found} ->
+          {:ok, %{batch | id: id, members: found["members"], filled: key != nil and state != "open"}, key}
 
         {:error, _} = error ->
           error
       end
+    end
+  end
+
+  defp members(client, id) do
+    case Transport.call(client, "GET", "/v1/batches/#{id}") do
+      {:ok, %{"members" => members}} -> members
+      _ -> nil
     end
   end
 
@@ -116,6 +124,19 @@ defmodule Kathikon.Batch do
   # Returns whether an earlier attempt has already filled and closed the job's batch.
   @spec filled?(Job.t()) :: boolean()
   def filled?(job), do: match?(%{filled: true}, filling(job.options[:batch]))
+
+  # Counts a job that is not sent to its closed batch, and warns about the first job beyond the members.
+  @spec skip(Job.t()) :: :ok | nil
+  def skip(job) do
+    %{id: id, members: members, positions: positions} = filling(job.options[:batch])
+
+    if :ets.update_counter(positions, :skipped, 1, {:skipped, -1}) == members do
+      Logger.warning(
+        "kathikon: batch #{id} was closed with only #{members} members, so #{Job.label(job)} and any later jobs " <>
+          "may be missing. Unless they were duplicates, enqueue the extra jobs in a batch with another key."
+      )
+    end
+  end
 
   # Returns the request fields that let the running job add to its own batch, even if that is closed.
   # Returns no fields for any other batch.

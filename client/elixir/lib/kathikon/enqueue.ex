@@ -57,6 +57,7 @@ defmodule Kathikon.Enqueue do
   defp insert(job, call) do
     case Batch.filled?(job) || Spool.request(call.client, [job], spool_names(call), &post(&1, job, call.trace)) do
       true ->
+        Batch.skip(job)
         {:ok, %{job | outcome: :exists}}
 
       :spooled ->

@@ -109,6 +109,21 @@ func reportFailures(ctx context.Context, _ any) (string, error) {
 	return text, err
 }
 
+func testExtraMembers(t *testing.T, _ *kathikon.Client) {
+	ctx, log := soon(t), &lines{}
+	client := clientOf(t, kathikon.Config{URL: nodeURL, Log: log})
+	task := kathikon.NewTask[int, any]("member", kathikon.Options{Queue: "short"})
+	fill := func(batch *kathikon.Batch) error {
+		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(1), task.Job(2)})
+		return err
+	}
+	must(client.Batch(ctx, kathikon.NewBatch{Key: "short"}, fill))
+	batch := must(client.Batch(ctx, kathikon.NewBatch{Key: "short"}, fill))
+	expect(t, "false", log.has("was closed"))
+	third, fourth := must(batch.Enqueue(ctx, task.Job(3))), must(batch.Enqueue(ctx, task.Job(4)))
+	expect(t, "true false", log.has("members 2 job "+third.ID), log.has(fourth.ID))
+}
+
 func testDuplicateMembers(t *testing.T, _ *kathikon.Client) {
 	ctx, log := soon(t), &lines{}
 	client := clientOf(t, kathikon.Config{URL: nodeURL, Log: log})

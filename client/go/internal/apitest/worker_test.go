@@ -89,7 +89,7 @@ func TestWithANode(t *testing.T) {
 		"limits": testLimits, "stopping": testStopping, "leftover": testLeftoverProcess, "tracing": testTracing, "punctual": testResultBeforeTimeLimit,
 		"keyed batch": testKeyedBatch, "growing batch": testGrowingBatch, "duplicates": testDuplicateMembers, "chain": testKeyedChain,
 		"shared enqueues": testConcurrentEnqueues, "groups": testGroups, "expiry": testExpiry, "steps": testSteps, "lost checkpoint": testCheckpointAfterLostLease,
-		"late handler": testAroundALateHandler, "discard hook": testShutdownWaitsForOnDiscard,
+		"late handler": testAroundALateHandler, "discard hook": testShutdownWaitsForOnDiscard, "extra members": testExtraMembers,
 	} {
 		test := test
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, client) })
