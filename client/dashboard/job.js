@@ -1,6 +1,6 @@
 // The page for one job: its status, errors, payloads, history and actions.
 import {act, ask, bar, button, count, create_job, drop, el, facts, get, go, headline, lead_in, many, may, note, now, quiet, read_figure, report,
-  return_to, section, send, sign, site, span, table, to, until, when} from "./kit.js";
+  return_to, say, section, send, sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
 import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
@@ -147,8 +147,13 @@ function change(job) {
 
 async function rerun(job) {
   const place = job.moved_from ? ` in the dead-letter queue ${job.queue}` : "";
+  const holder = job.unique_key && (await get(["unique"], {key: job.unique_key, queue: job.queue}).catch(() => null))?.job;
   const made = await report(`A copy of the job was enqueued${place}.`, create_job(["jobs", job.id, "rerun"]));
-  if (made) go(["jobs", made.id]);
+  if (!made) return;
+  go(["jobs", made.id]);
+  if (holder && (await get(["jobs", holder.id]).catch(() => null))?.state === "cancelled") {
+    say(`The copy replaced job ${holder.id}, which was waiting with the same unique key. If you still need that job, run a copy of it.`, true);
+  }
 }
 
 const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS, ["jobs", job.id],

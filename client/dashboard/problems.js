@@ -92,6 +92,9 @@ export const rules = {
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
   // The remaining rules have no matching alert.
+  ClusterClockAhead: {limit: 10, find: ({metrics}, {limit}) => one(metrics, "cluster_clock_ahead_seconds") > limit &&
+    {words: `The cluster's clock is ${span(one(metrics, "cluster_clock_ahead_seconds") * 1000)} ahead of the nodes' clocks, so jobs can run or ` +
+      "expire early. Check time synchronization, and use delays instead of fixed times. The gap shrinks by 90 minutes per day."}},
   UnknownTask: {has_gaps: true, find: unknown_tasks}, // A job has this cause only between two claims.
   Failing: {limit: 0.5, find: failing_workers},
   Slow: {find: slow_tasks},

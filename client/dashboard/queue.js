@@ -58,6 +58,12 @@ function read(setting, text) {
   return setting.is_queue ? text.trim() : read_figure(setting.label, text, is_span(setting));
 }
 
+function burst_warning(before, {rate_count, rate_period_ms}) {
+  const is_lower = rate_count * before.rate_period_ms < before.rate_count * rate_period_ms;
+  if (!is_lower || rate_count <= Math.max(1, before.rate_left)) return "";
+  return ` The lower rate refilled the token bucket, so a burst of ${many(rate_count, "job")} can start now. To avoid bursts, allow one job per period.`;
+}
+
 function change(queue) {
   ask({
     title: `Settings for ${queue.name}`,
@@ -69,10 +75,9 @@ function change(queue) {
       for (const setting of SETTINGS) {
         if (values[setting.name] !== write(setting, queue)) changes[setting.name] = read(setting, values[setting.name]);
       }
-      if (Object.keys(changes).length > 0) await send("PATCH", ["queues", queue.name], changes);
-      return true;
+      return Object.keys(changes).length > 0 ? send("PATCH", ["queues", queue.name], changes) : queue;
     },
-    said: () => "The settings were saved.",
+    said: (saved) => "The settings were saved." + burst_warning(queue, saved),
   });
 }
 

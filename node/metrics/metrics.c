@@ -304,6 +304,7 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_MEMBER_LAG] = write_members,
     [METRIC_MEMBER_LAG_SECONDS] = write_members,
     [METRIC_CLOCK_AHEAD] = write_members,
+    [METRIC_CLUSTER_CLOCK_AHEAD] = write_seconds,
     [METRIC_BACKUP_TIME] = write_seconds,
     [METRIC_LEVEL_POSSIBLE] = write_level_possible,
     [METRIC_USER_CONNECTIONS] = write_users,

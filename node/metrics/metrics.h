@@ -60,6 +60,8 @@
       "leader reports it.")                                                                        \
     X(CLOCK_AHEAD, "member_clock_ahead_seconds", "gauge",                                          \
       "How far the member's clock is ahead of this node's clock.")                                 \
+    X(CLUSTER_CLOCK_AHEAD, "cluster_clock_ahead_seconds", "gauge",                                 \
+      "How far the cluster's clock is ahead of the nodes' clocks.")                                \
     X(LOG_IO_URING, "log_io_uring", "gauge",                                                       \
       "1 if the node writes its log with io_uring, 0 if it uses a thread.")                        \
     X(DISK_FREE, "disk_free_bytes", "gauge", "Free space on the data directory's disk.")           \

@@ -146,6 +146,7 @@ static void collect_replica(struct metrics *m, const struct node_service *servic
     numbers[METRIC_STATE_DIFFERS] = status.state_differs;
     numbers[METRIC_DIVERGED] = status.diverged_index != 0;
     numbers[METRIC_UNCOMPARED] = status.uncompared_ms;
+    numbers[METRIC_CLUSTER_CLOCK_AHEAD] = status.cluster_clock_ahead_ms;
     m->has_state = status.applied_index > 0;
     for (uint32_t i = 0; i < status.member_count; i++) {
         const struct replica_member_status *member = &status.members[i];

@@ -9,7 +9,8 @@
 #include "client/cli/output.h"
 #include "client/lib/core/cluster_pin.h"
 
-#define PROBE_TIMEOUT_MS 2000u /* Keeps an unresponsive node from delaying the output. */
+#define PROBE_TIMEOUT_MS  2000u /* Keeps an unresponsive node from delaying the output. */
+#define CLOCK_AHEAD_S_MAX 10u
 
 /* ---- Problems ---- */
 
@@ -101,6 +102,19 @@ bool lost_problem(const struct lost_report *lost, char problem_out[PROBLEM_SIZE]
     return true;
 }
 
+static void clock_warn(struct kth_client *leader, problem_fn *warn)
+{
+    char problem[PROBLEM_SIZE];
+    uint64_t ahead_s = node_report_clock_ahead_s(leader);
+    if (ahead_s <= CLOCK_AHEAD_S_MAX) return;
+    (void)snprintf(problem, sizeof problem,
+                   "the cluster's clock is %" PRIu64 " seconds ahead of the nodes' clocks, so jobs "
+                   "can run or expire early. Check time synchronization, and use delays instead of "
+                   "fixed times. The gap shrinks by 90 minutes per day",
+                   ahead_s);
+    warn(problem);
+}
+
 void overview_problems(const struct overview *overview, problem_fn *warn)
 {
     const struct kth_member_list *list = overview->list;
@@ -118,6 +132,7 @@ void overview_problems(const struct overview *overview, problem_fn *warn)
     const struct node_view *leader = view_of(overview, member_leader(list));
     if (leader != NULL && leader->list != NULL) {
         usage_warn_full_disk(leader->client, leader->id, warn);
+        clock_warn(leader->client, warn);
     }
 }
 

@@ -40,7 +40,7 @@ bool other_problem(const struct overview *overview, const struct node_view *view
 /* Describes the second cluster at the address of @lost. Returns false if there is none. */
 bool lost_problem(const struct lost_report *lost, char problem_out[PROBLEM_SIZE]);
 
-/* Calls @warn for the problem of each node, and for a full disk. */
+/* Calls @warn for the problem of each node, for a full disk, and for a fast cluster clock. */
 void overview_problems(const struct overview *overview, problem_fn *warn);
 
 /* Prints those problems as warnings, followed by advice about the voters and the leader. */

@@ -245,6 +245,29 @@ static enum kth_status objects_enqueue(struct lines *reader)
     return status == KTH_OK ? group_send(reader) : status;
 }
 
+/* Warns if the closed batch has fewer members than the input has jobs. Closing the batch again
+ * returns that number even to a user who may only enqueue. */
+static void warn_of_missing_members(const struct lines *reader)
+{
+    struct call call;
+    struct reader body;
+    struct batch_row row;
+    uint64_t members = UINT64_MAX;
+    char id[KTH_ID_TEXT_SIZE];
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    command_encode_batch_id(&call.command, COMMAND_BATCH_CLOSE, &reader->keyed->id);
+    if (client_request(reader->cli->client, &call) == KTH_OK) {
+        reader_init(&body, call.body);
+        if (batch_row_next(&body, &row)) members = row.members;
+    }
+    call_release(&call);
+    if (reader->existing <= members) return;
+    kth_id_format(&reader->keyed->id, id);
+    cli_message("warning: batch %s was closed with only %llu of these %llu jobs; unless the others "
+                "were duplicates, enqueue them with another key",
+                id, (unsigned long long)members, (unsigned long long)reader->existing);
+}
+
 static int lines_run(struct lines *reader)
 {
     enum kth_status status = objects_enqueue(reader);
@@ -258,6 +281,7 @@ static int lines_run(struct lines *reader)
     if (reader->keyed != NULL && reader->keyed->filled) {
         cli_message("an earlier run has closed this batch, so no line was sent or compared with "
                     "its jobs; to enqueue different lines, use another key");
+        warn_of_missing_members(reader);
     } else {
         cli_message("%llu new, %llu already existed, %llu rejected",
                     (unsigned long long)reader->created, (unsigned long long)reader->existing,

@@ -140,17 +140,52 @@ static void report_dead_letter_queue(struct kth_client *client, const struct kth
                 name, (int)source.size, (const char *)source.data);
 }
 
-/* Calls report_dead_letter_queue() for the job @of, unless that job cannot be read. */
-static void report_exact_copy(struct kth_client *client, const struct kth_id *of)
+/* Sends the query in @call, which then holds the job's bytes. Returns false if no job can be read. */
+static bool job_fetch(struct kth_client *client, struct call *call, struct kth_job *job_out)
+{
+    call->accepts_hidden = true;
+    return client_request(client, call) == KTH_OK &&
+           kth_job_decode(call->body.data, call->body.size, job_out) == KTH_OK;
+}
+
+/* Reads the job @id without its arguments, like job_fetch(). The caller must release @call. */
+static bool row_fetch(struct kth_client *client, const struct kth_id *id, struct call *call,
+                      struct kth_job *job_out)
+{
+    client_query(client, call);
+    command_encode_query_job_row(&call->command, &(struct query_job_row){.id = *id});
+    return job_fetch(client, call, job_out);
+}
+
+/* Finds the unfinished job that an exact copy of @original may replace. Returns false if there is none. */
+static bool holder_find(struct kth_client *client, const struct kth_job *original,
+                        struct kth_id *id_out)
 {
     struct call call;
-    struct kth_job original;
+    struct kth_unique unique;
+    struct kth_job holder;
+    if (!kth_job_unique(original, &unique) || !unique.replace) return false;
+    const struct query_holder query = {.key = slice_of(unique.key.data, unique.key.size),
+                                       .queue =
+                                           slice_of(original->queue.data, original->queue.size)};
     client_query(client, &call);
-    call.accepts_hidden = true;
-    command_encode_query_job_row(&call.command, &(struct query_job_row){.id = *of});
-    if (client_request(client, &call) == KTH_OK &&
-        kth_job_decode(call.body.data, call.body.size, &original) == KTH_OK) {
-        report_dead_letter_queue(client, &original);
+    command_encode_query_holder(&call.command, &query);
+    bool is_found = job_fetch(client, &call, &holder) && holder.state < KTH_JOB_COMPLETED;
+    if (is_found) *id_out = holder.id;
+    call_release(&call);
+    return is_found;
+}
+
+static void report_if_replaced(struct kth_client *client, const struct kth_id *id)
+{
+    struct call call;
+    struct kth_job holder;
+    if (row_fetch(client, id, &call, &holder) && holder.state == KTH_JOB_CANCELLED) {
+        char text[KTH_ID_TEXT_SIZE];
+        kth_id_format(id, text);
+        cli_message("the copy replaced job %s, which was waiting with the same unique key; if you "
+                    "still need that job, run kathikon rerun %s",
+                    text, text);
     }
     call_release(&call);
 }
@@ -218,16 +253,31 @@ static int rerun_in_queue(struct cli *cli, const struct kth_id *of)
     return rerun_changed(cli, of, NULL);
 }
 
+/* Enqueues an exact copy of the job @of, which errors call @name. The notices need a readable job. */
+static int rerun_exact(const struct cli *cli, const struct kth_id *of, const char *name)
+{
+    struct call call;
+    struct kth_job original;
+    struct kth_id holder;
+    struct kth_id id = given.id;
+    bool is_readable = row_fetch(cli->client, of, &call, &original);
+    bool has_holder = is_readable && holder_find(cli->client, &original, &holder);
+    enum kth_status status = call.status;
+    if (cli_exit_of(status) != CLI_UNREACHABLE) status = kth_rerun(cli->client, of, &id, NULL);
+    int code = status == KTH_OK ? copy_print(cli, &id, of) : cli_failed(cli, name, status);
+    if (status == KTH_OK && has_holder) report_if_replaced(cli->client, &holder);
+    if (status == KTH_OK && is_readable) report_dead_letter_queue(cli->client, &original);
+    call_release(&call);
+    return code;
+}
+
 static int rerun_unchanged(struct cli *cli)
 {
     int code = cli_connect(cli) ? CLI_OK : CLI_USAGE;
     for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
         struct kth_id of;
-        struct kth_id id = given.id;
         if (!value_id("ID", cli->argv[i], &of)) return CLI_USAGE;
-        enum kth_status status = kth_rerun(cli->client, &of, &id, NULL);
-        code = status == KTH_OK ? copy_print(cli, &id, &of) : cli_failed(cli, cli->argv[i], status);
-        if (status == KTH_OK) report_exact_copy(cli->client, &of);
+        code = rerun_exact(cli, &of, cli->argv[i]);
     }
     return code;
 }

@@ -119,15 +119,35 @@ static uint64_t metric_value(struct slice metrics, const char *prefix)
     return value;
 }
 
+/* Fetches the connected node's metrics. The caller must release @call, which holds their text. */
+static enum kth_status metrics_fetch(struct kth_client *client, enum node_about about,
+                                     struct call *call, struct node_result *result_out)
+{
+    call_init(call, KTH_COMMAND_BYTES_MAX);
+    call->any_node = true;
+    command_encode_query_node(&call->command, &(struct query_node){.about = (uint8_t)about});
+    enum kth_status status = client_request(client, call);
+    if (status != KTH_OK) return status;
+    return node_result_decode(call->body, result_out) ? KTH_OK : KTH_ERR_FORMAT;
+}
+
+uint64_t node_report_clock_ahead_s(struct kth_client *client)
+{
+    struct call call;
+    struct node_result result;
+    uint64_t ahead_s = 0;
+    if (metrics_fetch(client, NODE_ABOUT_BRIEF_METRICS, &call, &result) == KTH_OK) {
+        ahead_s = metric_value(result.text, "\nkathikon_cluster_clock_ahead_seconds ");
+    }
+    call_release(&call);
+    return ahead_s;
+}
+
 enum kth_status node_report_payloads(struct kth_client *client, struct payload_report *report_out)
 {
     struct call call;
     struct node_result result;
-    call_init(&call, KTH_COMMAND_BYTES_MAX);
-    call.any_node = true;
-    command_encode_query_node(&call.command, &(struct query_node){.about = NODE_ABOUT_METRICS});
-    enum kth_status status = client_request(client, &call);
-    if (status == KTH_OK && !node_result_decode(call.body, &result)) status = KTH_ERR_FORMAT;
+    enum kth_status status = metrics_fetch(client, NODE_ABOUT_METRICS, &call, &result);
     if (status == KTH_OK) {
         report_out->bytes = metric_value(result.text, "\nkathikon_payload_bytes ");
         report_out->bytes_max = metric_value(result.text, "\nkathikon_payload_bytes_max ");

@@ -48,6 +48,10 @@ struct payload_report {
 /* Reads the payload figures from the connected node's metrics. */
 enum kth_status node_report_payloads(struct kth_client *client, struct payload_report *report_out);
 
+/* Returns how many seconds the cluster's clock is ahead of the nodes' clocks, or 0 if the connected
+ * node does not report that. */
+uint64_t node_report_clock_ahead_s(struct kth_client *client);
+
 struct usage_result;
 
 /* Fetches the usage report. Returns KTH_ERR_FORMAT if the node's release has none. */

@@ -130,6 +130,9 @@ expect_text "$scratch/out" '2 new, 2 already existed'
 [ "$("$kathikon" --json show "$(key_id "batch:$batch:3")" | jq -r .args)" = 4 ] || fail 'the id of a member does not follow from its position'
 pages 1 2 3 4 5 | fill import >/dev/null || fail "the third run: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'an earlier run has closed this batch, so no line was sent'
+expect_text "$scratch/out" "batch $batch was closed with only 4 of these 5 jobs"
+pages 1 2 3 4 | fill import >/dev/null || fail "the fourth run: $(cat "$scratch/out")"
+! grep warning "$scratch/out" || fail 'an exact repeat warns'
 is "$batch" '"\(.state) \(.members)"' 'closed 4' || fail 'a filled batch has changed'
 
 # A member adds a job to its closed batch twice, next to a job outside the batch.

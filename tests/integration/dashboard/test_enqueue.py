@@ -65,6 +65,26 @@ class EnqueueTest(BrowserTest):
         self.until_text("Copy of")
         self.assertEqual(len(jobs_in("rerun")), 2)
 
+    def test_a_copy_names_the_job_that_it_replaces(self):
+        old, new = (enqueue("debounced", unique_key="debounced", unique_replace=True) for _ in range(2))
+        self.open(DESK, "jobs/" + old)
+        self.record_messages()
+        self.button("Run a copy").click()
+        self.until_message(f"The copy replaced job {new}")
+        self.find(".said button").click()
+
+    def test_a_lower_rate_warns_of_its_burst(self):
+        ask(DESK, "PATCH", "queues/lowered", {"rate_count": 3, "rate_period_ms": 86400000})
+        for _ in range(3):
+            enqueue("lowered")
+        ask(DESK, "POST", "jobs/claim", {"queues": ["lowered"], "count": 3})
+        self.open(DESK, "queues/lowered")
+        self.record_messages()
+        self.button("Settings…").click()
+        self.fill(rate_count="2")
+        self.submit()
+        self.until_message("a burst of 2 jobs")
+
     def test_a_copy_keeps_the_options_and_names_those_that_it_leaves_out(self):
         kept = {"worker": "refund", "priority": 7, "tags": ["a,b", "c"], "meta_base64": "/wA=", "group": "ada", "group_ordered": True, "max_attempts": 1}
         left_out = {"unique_key": "order-7", "batch": ask(DESK, "POST", "batches")["id"], "after": [enqueue("first")]}

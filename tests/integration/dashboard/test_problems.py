@@ -82,6 +82,7 @@ RULES = (
     ("KathikonCertificateEnds", *(f"kathikon_certificate_end_time_seconds {NOW // 1000 + left}" for left in (1209600, 1209599))),
     ("KathikonCaEnds", *(f"kathikon_ca_end_time_seconds {NOW // 1000 + left}" for left in (2592000, 2591999))),
     ("KathikonUpgradeNotFinished", "kathikon_feature_level_possible 2", "kathikon_feature_level_possible 3"),
+    ("ClusterClockAhead", "kathikon_cluster_clock_ahead_seconds 10", "kathikon_cluster_clock_ahead_seconds 10.1"),
     ("Failing w", {"history": history(failed=10)}, {"history": history(failed=11)}),
     ("Held q", {"queues": [queue()]}, {"queues": [queue(paused=True)]}),
 )
