@@ -103,9 +103,9 @@ static void reload(struct node *node)
 
 static void on_signal(uv_signal_t *handle, int number)
 {
-    static _Atomic uint64_t interrupted_ms;
+    static struct interrupts seen;
     struct node *node = handle->data;
-    if (interrupt_is_copy(&interrupted_ms, number, node_time().mono_ms)) return;
+    if (interrupt_is_copy(&seen, number, interrupt_is_under_npm(), node_time().mono_ms)) return;
     if (number == SIGHUP) {
         reload(node);
         return;

@@ -6,22 +6,22 @@ import {shared} from "./shared.js";
 
 const signals = ["SIGTERM", "SIGINT", "SIGHUP"];
 const lingerMs = 1000; // the minimum time for the application's own cleanup after the workers have stopped
-const copyMs = 250; // under npm, one Ctrl-C arrives twice within this time: from the terminal, and from npm
+const copyMs = 250; // under npm, a signal to the process group arrives twice within this time, because npm forwards a copy
 const maxMs = 2 ** 31 - 1; // Node.js turns a longer timer into 1 ms
 
 // Awaits work() while handling signals. After a signal, the process exits at the end of the longest grace period even
 // if handlers have left work pending. A second signal skips the grace period.
 export async function withSignals(work) {
   let exitAt = null;
-  let interruptedAt = null;
+  const firstAt = new Map(); // by signal name
   let stopped = [];
   const onSignal = (name) => {
     // Ignore a repeated SIGHUP. Also ignore SIGHUP if there is no terminal, because the worker may run under `nohup`,
     // whose signal setting Node.js resets at startup.
     if (name === "SIGHUP" && (exitAt !== null || ![0, 1, 2].some((fd) => tty.isatty(fd)))) return;
-    if (name === "SIGINT") {
-      if (interruptedAt === null) interruptedAt = performance.now();
-      else if (performance.now() < interruptedAt + copyMs) return;
+    if (name === "SIGINT" || process.env.npm_lifecycle_event) { // elsewhere, a script may send two quick SIGTERMs on purpose
+      if (!firstAt.has(name)) firstAt.set(name, performance.now());
+      else if (performance.now() < firstAt.get(name) + copyMs) return;
     }
     const workers = [...shared.workers];
     const isRepeated = exitAt !== null;

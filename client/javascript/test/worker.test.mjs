@@ -237,7 +237,7 @@ test("a second signal ends it now", async () => {
   await wait.cancel();
 });
 
-test("a Ctrl-C that npm forwards does not count as a second signal", () => {
+test("a signal that npm forwards does not count as a second signal", () => {
   const script = `import {Worker} from "kathikon/worker";
     const worker = new Worker({queues: ["interrupted"]}).handle("w", () => 1);
     worker._shutDown = (isRepeated) => process.stdout.write(isRepeated + " ");
@@ -245,12 +245,15 @@ test("a Ctrl-C that npm forwards does not count as a second signal", () => {
     setImmediate(() => {
       for (const now of [1000, 1010, 2000]) {
         performance.now = () => now;
-        process.emit("SIGINT", "SIGINT");
+        process.emit(process.env.SIGNAL, process.env.SIGNAL);
       }
       process.exit();
     });`;
-  const {stdout} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {timeout: 60000 * factor});
-  assert.equal(String(stdout), "false true ");
+  for (const [SIGNAL, event, wanted] of [["SIGINT", "", "false true "], ["SIGTERM", "start", "false true "], ["SIGTERM", "", "false true true "]]) {
+    const env = {...process.env, SIGNAL, npm_lifecycle_event: event};
+    const {stdout} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {env, timeout: 60000 * factor});
+    assert.equal(String(stdout), wanted);
+  }
 });
 
 test("a worker that cannot start exits with an error", () => {

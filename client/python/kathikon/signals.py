@@ -10,10 +10,13 @@ from __future__ import annotations
 import os
 import signal
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from types import FrameType
 from typing import Any
+
+COPY_TIME = 0.25  # npm forwards its copy of a signal within this many seconds
 
 _previous: dict[signal.Signals, Any] = {}  # the handlers that caught() has replaced
 _forking = threading.local()  # `mask` is the thread's signal mask before the fork
@@ -32,6 +35,16 @@ def caught(wakeup_fd: int = -1) -> Iterator[None]:
         yield
     finally:
         _restore(previous_fd)
+
+
+def without_copies(numbers: bytes, first_at: dict[int, float]) -> Iterator[int]:
+    """Yield the signals, except the copy that npm forwards when its process group is signaled. `first_at` starts empty."""
+    for number in numbers:
+        if number not in first_at:
+            first_at[number] = time.monotonic()
+        elif "npm_lifecycle_event" in os.environ and time.monotonic() < first_at[number] + COPY_TIME:
+            continue
+        yield number
 
 
 def _do_nothing(number: int, frame: FrameType | None) -> None:

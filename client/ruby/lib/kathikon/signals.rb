@@ -3,6 +3,15 @@
 module Kathikon
   # Traps the shutdown signals in one process without affecting its forks.
   module Signals
+    COPY_TIME = 0.25 # npm forwards its copy of a signal within this many seconds
+
+    # Returns whether a signal is the copy that npm forwards when its process group is signaled. `first_at` starts empty.
+    def self.copy?(name, first_at, now)
+      is_repeated = first_at.key?(name)
+      first_at[name] ||= now
+      is_repeated && ENV.key?("npm_lifecycle_event") && now < first_at[name] + COPY_TIME
+    end
+
     # Calls the block with the name of each SIGTERM, SIGINT and SIGHUP that this process receives.
     # Returns the previous handlers by name.
     #

@@ -4,10 +4,20 @@
 
 TEST(only_a_sigint_right_after_the_first_is_a_copy)
 {
-    _Atomic uint64_t first_ms = 0;
-    assert_false(interrupt_is_copy(&first_ms, SIGTERM, 1000));
-    assert_false(interrupt_is_copy(&first_ms, SIGINT, 1000));
-    assert_false(interrupt_is_copy(&first_ms, SIGTERM, 1001));
-    assert_true(interrupt_is_copy(&first_ms, SIGINT, 999 + INTERRUPT_COPY_MS));
-    assert_false(interrupt_is_copy(&first_ms, SIGINT, 1000 + INTERRUPT_COPY_MS));
+    struct interrupts seen = {0};
+    assert_false(interrupt_is_copy(&seen, SIGTERM, false, 1000));
+    assert_false(interrupt_is_copy(&seen, SIGINT, false, 1000));
+    assert_false(interrupt_is_copy(&seen, SIGTERM, false, 1001));
+    assert_true(interrupt_is_copy(&seen, SIGINT, false, 999 + INTERRUPT_COPY_MS));
+    assert_false(interrupt_is_copy(&seen, SIGINT, false, 1000 + INTERRUPT_COPY_MS));
+}
+
+TEST(under_npm_a_sigterm_right_after_the_first_is_also_a_copy)
+{
+    struct interrupts seen = {0};
+    assert_false(interrupt_is_copy(&seen, SIGTERM, true, 1000));
+    assert_false(interrupt_is_copy(&seen, SIGINT, true, 1001));
+    assert_false(interrupt_is_copy(&seen, SIGHUP, true, 1001));
+    assert_true(interrupt_is_copy(&seen, SIGTERM, true, 999 + INTERRUPT_COPY_MS));
+    assert_false(interrupt_is_copy(&seen, SIGTERM, true, 1000 + INTERRUPT_COPY_MS));
 }
