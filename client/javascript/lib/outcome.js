@@ -2,11 +2,13 @@
 import {Buffer} from "node:buffer";
 import {toJson} from "./json.js";
 import {cut, reasonBytes, reasonOf, withCauses} from "./reason.js";
+import {safely} from "./safely.js";
 
 const resultBytes = 65536; // the cluster's limit on a result
 const delayMsMax = 315360000000; // the cluster's limit on a delay: 10 years
 
 const isDelay = (ms) => typeof ms === "number" && !Number.isNaN(ms);
+const isRetry = (error) => Boolean(error) && error.name === "Retry" && "afterMs" in error;
 const clamped = (ms) => Math.min(Math.max(0, Math.round(ms)), delayMsMax);
 
 // Returns the handler, or throws if it is a generator function, whose job would complete without having run.
@@ -43,7 +45,7 @@ function classify(error, signal, discardOn) {
   if (signal.aborted && (error === signal.reason || name === "AbortError")) return ofStop(signal.reason.message);
   if (name === "Ended") return ["fail", {reason: cut(error.message, reasonBytes)}];
   if (name === "Snooze" && isDelay(Number(error.delayMs))) return ["snooze", {delay_ms: Math.max(1, clamped(error.delayMs))}];
-  if (name === "Retry" && "afterMs" in error) {
+  if (isRetry(error)) {
     const later = Number.isFinite(error.afterMs) ? {retry_in_ms: clamped(error.afterMs)} : {};
     return ["fail", {reason: withCauses(error.message || "Retry", error), ...later}];
   }
@@ -59,6 +61,11 @@ export function ofError(error, signal, discardOn = []) {
   } catch {
     return ["fail", {reason: reasonOf(error)}];
   }
+}
+
+// Returns whether the outcome is a failure other than a time limit, a discard or a requested retry.
+export function isOrdinaryFailure([verb, fields], error) {
+  return verb === "fail" && !fields.permanent && fields.reason !== "time limit" && !safely(() => isRetry(error), () => undefined);
 }
 
 // Returns the outcome with the retry delay that `backoff()` returns, unless the outcome already decides the retry.

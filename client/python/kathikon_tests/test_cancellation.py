@@ -51,6 +51,13 @@ class CleanupTest(unittest.TestCase):
                 self.job.step("publish", int)
             self.assertEqual(self.done(), done)
 
+    def test_a_stop_survives_a_cancellation_that_is_still_pending(self):
+        async def handler():
+            asyncio.current_task().cancel()  # as a TaskGroup does since Python 3.13
+            self.stop("shutdown")
+
+        self.assertRaises(Stopped, self.coroutines.wait, handler())
+
     def test_a_refused_step_delivers_the_cancellation(self):
         self.job.stop("cancelled")
         try:

@@ -276,7 +276,10 @@ class Run:
                 await within(PATIENCE, ended)
             if worker.poll() != wanted and not (wanted == "failure" and worker.poll()):
                 return "the worker lives" if worker.poll() is None else f"the worker ended with {worker.poll()}"
-        for text in self.row.get("log", []):
+        texts = self.row.get("log", [])
+        if "log_if_completed" in self.row and (await self.record(*self.jobs[0]))["state"] == "completed":
+            texts = [*texts, self.row["log_if_completed"]]
+        for text in texts:
             if text.encode() not in (self.folder / "log").read_bytes():
                 return f"the worker's output lacks {text!r}"
         if "log_once" in self.row and (count := (self.folder / "log").read_bytes().count(self.row["log_once"].encode())) != 1:

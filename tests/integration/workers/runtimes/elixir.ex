@@ -5,7 +5,7 @@ names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json large too-large fill grow fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
-           step-loop step-handled step-wrapped refund again late-limited child-error)a
+           step-loop step-handled step-wrapped refund again late-limited child-error late replace)a
 
 for name <- names do
   defmodule name do
@@ -99,6 +99,8 @@ defmodule Handlers do
   def perform(:"step-not-json", job), do: Kathikon.step(job, "charge", &self/0)
   def perform(:"step-too-large", job), do: Kathikon.step(job, "charge", fn -> String.duplicate("x", 40_000) end)
 
+  def perform(:late, job), do: late_steps(job, []) || :ok
+  def perform(:replace, job), do: late_steps(job, []) || raise("cleanup is broken")
   def perform(:"step-late", job), do: late_steps(job, ["late"])
   def perform(:"step-loop", job), do: late_steps(job, ~w(a b c))
 

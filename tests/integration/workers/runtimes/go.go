@@ -340,6 +340,14 @@ func main() {
 		}
 		return fmt.Println("call succeeded")
 	})
+	for name, err := range map[string]error{"late": nil, "replace": errors.New("cleanup is broken")} {
+		err := err
+		handle(name, func(ctx context.Context, _ none) (any, error) {
+			started(os.Getpid())
+			<-ctx.Done()
+			return nil, err
+		})
+	}
 	handle("late-once", func(ctx context.Context, _ none) (any, error) {
 		if firstCall() {
 			<-ctx.Done()

@@ -7,8 +7,11 @@ process.on("SIGUSR2", () => {
   throw new Error("a shared connection failed");
 });
 
+const rows = [];
 new Worker({queues: [process.argv[2]], concurrency: 2})
   .handle("freeze", () => process.kill(process.pid, "SIGSTOP"))
   .handle("charge", () => writeFileSync("charged", ""))
   .handle("wait", () => new Promise(() => undefined))
+  .handle("leave timer", () => void setInterval(() => JSON.stringify(rows), 10))
+  .handle("break timer", () => new Promise(() => rows.push(1n)))
   .run();

@@ -1,0 +1,45 @@
+// Tests which jobs spend an attempt after an uncaught exception.
+import assert from "node:assert/strict";
+import {test} from "node:test";
+import {Engine} from "../lib/engine.js";
+import {shared} from "../lib/shared.js";
+
+const job = (attempt, limit, state) => ({id: "guess", claimed: {attempt, max_attempts: limit}, ...state});
+const ended = {ended: true};
+
+// Returns what the watchdogs are told. Each job has its own worker, because a crash concerns the whole process.
+function report(guess, ...others) {
+  const running = guess.ended ? others : [guess, ...others];
+  for (const held of running) shared.workers.add({engine: {pools: [{held: new Map([["token", held]])}]}});
+  let told = "ordinary crash";
+  const tell = ({last}) => (told = `${last.job}: ${last.reason.split("\n")[0]}`);
+  Engine.prototype.blame.call({keeper: {tell}}, guess, new Error("boom"));
+  shared.workers.clear();
+  return told;
+}
+
+test("a first attempt gets its exception, unless the cluster needs that attempt to find a poison job", () => {
+  for (const limit of [1, 2, 4, 20]) assert.equal(report(job(1, limit), job(1, 3)), "guess: Error: boom");
+  assert.equal(report(job(1, 3), job(1, 3)), "ordinary crash");
+});
+
+test("a later attempt gets its exception only if an ordinary crash would discard a job", () => {
+  assert.equal(report(job(2, 20), job(2, 3)), "ordinary crash");
+  assert.equal(report(job(2, 20), job(3, 3)), "guess: Error: boom");
+  assert.equal(report(job(2, 3), job(1, 1)), "guess: Error: boom");
+  assert.equal(report(job(3, 3), job(1, 20)), "guess: Error: boom");
+});
+
+test("beside a possible suspect's last attempt, the guess records the two crashes that separate the jobs", () => {
+  for (const guess of [job(1, 3), job(2, 3), job(18, 20)]) assert.equal(report(guess, job(3, 3)), "guess: the worker's process ended");
+});
+
+test("a finished job's exception counts against the running jobs, unless one has a single attempt", () => {
+  assert.equal(report(job(1, 20, ended), job(1, 20), job(3, 3)), "ordinary crash");
+  assert.equal(report(job(1, 20, ended), job(1, 20), job(1, 1)), "guess: Error: boom");
+});
+
+test("a stopped job's exception costs only a last attempt", () => {
+  assert.equal(report(job(2, 3, {isInterrupted: true}), job(1, 3)), "none: Error: boom");
+  assert.equal(report(job(3, 3, {isInterrupted: true}), job(1, 3)), "guess: Error: boom");
+});
