@@ -5,17 +5,18 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../clients/parts.sh"
 # shellcheck source=tests/integration/shell/postgres.sh
 . "$root/tests/integration/shell/postgres.sh"
-packages=$("$root/tests/support/environment" npm knex@3 pg@8) || fail 'cannot install Knex'
+packages=$("$root/tests/support/environment" npm knex@3 pg@8 axios@1) || fail 'cannot install Knex'
 speed_up_runtimes
 export PYTHONPATH=$root/client/python PYTHONDONTWRITEBYTECODE=1 RUBYLIB=$root/client/ruby/lib PATH=$build:$PATH
 export PGDATABASE=postgres DATABASE_URL='postgresql:///postgres?pool=20'
 cp -r "$root/tests/integration/docs/applications/." "$scratch" && cd "$scratch" || exit 1
 
-# interrupt CLASS LIBRARY: runs a test class, with the library's transaction hook from the worker reference in $HOOK.
+# interrupt CLASS LIBRARY [FLAG...]: runs a test class, with the library's transaction hook from the worker reference in $HOOK.
 interrupt() {
   start_node "$1-node" --election_timeout 100
   pick_port
-  HOOK=$(grep "^| $2 | " "$root/docs/reference/workers.md" | cut -d '`' -f 2) SERVICES_PORT=$port /usr/bin/python3 ../interrupt.py -f "$1"
+  HOOK=$(grep "^| $2 | " "$root/docs/reference/workers.md" | cut -d '`' -f 2) SERVICES_PORT=$port NODE_PID=${node_pid[$1-node]} \
+    /usr/bin/python3 ../interrupt.py -f "${@:3}" "$1"
 }
 
 django() {
@@ -30,10 +31,20 @@ rails() {
     PATH=$root/client/ruby/exe:$PATH interrupt Rails 'Active Record'
 }
 
-knex() {
+assemble_knex() {
   blocks "$root/client/javascript/README.md" page
-  cp page/store.mjs knex && cd knex && mkdir node_modules && ln -s "$packages/node_modules/knex" node_modules &&
-    ln -s "$root/client/javascript" node_modules/kathikon && interrupt Knex Knex
+  cp page/store.mjs knex && cd knex && mkdir node_modules && ln -s "$packages"/node_modules/{knex,pg,axios} node_modules &&
+    ln -s "$root/client/javascript" node_modules/kathikon
+}
+
+knex() {
+  assemble_knex && interrupt Knex Knex
+}
+
+# Only supervisors.sh runs this part.
+knex_under_pm2() {
+  assemble_knex && mv store.mjs worker.mjs &&
+    PM2_COMMAND=$(grep -o 'pm2 start [a-z0-9 .-]*' "$root/docs/guides/workers.md") interrupt Pm2 Knex -k inside
 }
 
 mkdir page

@@ -4,6 +4,7 @@ The application reports each event, such as a charge, with the request GET /KIND
 exception, and 202 makes it continue once its worker is stopping.
 """
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -11,13 +12,14 @@ import time
 import unittest
 import uuid
 from concurrent.futures import Future
-from contextlib import closing, suppress
+from contextlib import closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import psycopg2
 from kathikon import Client, NewJob
 
 DEADLINE = 60 * int(os.environ["KTH_TIME_FACTOR"])
+SHORT_LEASE = 3 * int(os.environ["KTH_TIME_FACTOR"])
 client = Client()
 
 
@@ -41,7 +43,7 @@ class Services(ThreadingHTTPServer):
 
 
 class Application:
-    """The tests. A subclass provides `command`, `hook_command` and the jobs."""
+    """The tests. A subclass provides `command`, `hook_command`, `library_error` and the jobs."""
 
     queue = "default"
     worker = None
@@ -146,6 +148,46 @@ class Application:
         self.start_worker()
         self.check_counts()
 
+    def reserve(self):
+        return NewJob("reserve", {})
+
+    @contextmanager
+    def blocked_in_library(self, job):
+        """Holds the job inside a library's call, after it has written an uncommitted row."""
+        with closing(psycopg2.connect("")) as database:
+            database.cursor().execute("SELECT pg_advisory_lock(1)")
+            enqueued = client.enqueue(job)
+            self.wait_until(lambda: sql("SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"))
+            yield enqueued
+
+    def restart_worker(self):
+        self.worker.terminate()
+        self.worker.wait(DEADLINE)
+        self.start_worker()
+
+    def check_reservation(self, job):
+        job.result(timeout=DEADLINE)
+        record = client.get(job.id)
+        self.assertEqual((record["attempts"], record["errors"]), (1, []))
+        self.assertEqual(sql("SELECT attempt FROM bookings"), [1])
+        self.assertEqual(len(self.details("reserve", 1)), 2)
+
+    def test_sigterm_inside_a_library_costs_no_attempt(self):
+        with self.blocked_in_library(self.reserve()) as job:
+            self.restart_worker()
+        self.check_reservation(job)
+
+    def test_an_outage_inside_a_library_costs_no_attempt(self):
+        node = int(os.environ["NODE_PID"])
+        try:
+            with self.blocked_in_library(self.reserve().with_options(lease=SHORT_LEASE)) as job:
+                os.kill(node, signal.SIGSTOP)
+                self.wait_until(lambda: self.details("stopped", 1))
+        finally:
+            os.kill(node, signal.SIGCONT)
+        self.assertEqual(self.details("stopped", 1), [self.library_error])
+        self.check_reservation(job)
+
     def test_the_transaction_hook_rolls_back_a_failed_attempt(self):
         worker = subprocess.Popen(self.hook_command)
         self.addCleanup(worker.wait)
@@ -157,6 +199,7 @@ class Application:
 class Django(Application, unittest.TestCase):
     command = [sys.executable, "-m", "django", "worker", "--concurrency", "10"]
     hook_command = [sys.executable, "hook.py"]
+    library_error = "InFailedSqlTransaction"
 
     def pay(self, order):
         return NewJob("pay", {"order_id": order})
@@ -170,19 +213,56 @@ class Django(Application, unittest.TestCase):
 class Knex(Application, unittest.TestCase):
     command = ["node", "store.mjs"]
     hook_command = ["node", "hook.mjs"]
+    library_error = "CanceledError"
 
     def pay(self, order):
         return NewJob("pay", {"id": order})
+
+    @contextmanager
+    def blocked_in_library(self, job):
+        self.services.holds[f"/{job.worker}/1"] = status = Future()
+        enqueued = client.enqueue(job)
+        self.wait_until(lambda: not self.services.holds)
+        yield enqueued
+        status.set_result(200)
+
+    def test_a_crash_in_the_callback_of_a_pooled_connection_is_counted(self):
+        client.enqueue(self.reserve()).result(timeout=DEADLINE)
+        job = client.enqueue(NewJob("poison", {}))
+        self.worker.wait(DEADLINE)
+        self.wait_until(lambda: client.get(job.id)["state"] != "executing")
+        self.assertEqual([error["reason"] for error in client.get(job.id)["errors"]], ["the worker's process ended"])
+        job.cancel()
+        self.start_worker()
+
+
+class Pm2(Knex):
+    """Runs the application with the manual's pm2 command. Only the tests that have "inside" in their names apply."""
+
+    command = os.environ.get("PM2_COMMAND", "").split()
+
+    def restart_worker(self):
+        subprocess.run(["pm2", "restart", "all"], check=True, timeout=DEADLINE)
+
+    def test_a_restart_inside_a_child_process_costs_no_attempt(self):
+        with self.blocked_in_library(NewJob("download", {})) as job:
+            self.restart_worker()
+        job.result(timeout=DEADLINE)
+        self.assertEqual((client.get(job.id)["attempts"], len(self.details("download", 1))), (1, 2))
 
 
 class Rails(Application, unittest.TestCase):
     command = ["kathikon-ruby", "--queue", "shop_default", "--queue", "shop_payments", "--concurrency", "10"]
     hook_command = ["ruby", "hook.rb"]
+    library_error = "ActiveRecord::QueryCanceled"
     queue = "shop_default"
 
     def job(self, name, *arguments):
         data = {"job_class": name, "job_id": str(uuid.uuid4()), "arguments": arguments, "queue_name": self.queue}
         return NewJob(name, data).with_options(queue=self.queue)
+
+    def reserve(self):
+        return self.job("ReserveJob")
 
     def orders(self, ids):
         return [{"_aj_globalid": f"gid://shop/Order/{order}"} for order in ids]

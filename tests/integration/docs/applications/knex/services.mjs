@@ -3,6 +3,7 @@ import process from "node:process";
 import {setTimeout as sleep} from "node:timers/promises";
 import {Batch} from "kathikon";
 import {Worker} from "kathikon/worker";
+import {handlers} from "./libraries.mjs";
 
 let latestJob;
 
@@ -20,7 +21,7 @@ export async function readPage(file, page) {
 export const chargeCard = (order, {idempotencyKey}) => report("charge", order, idempotencyKey);
 export const sendReceipt = (order) => report("mail", order);
 
-const {handle} = Worker.prototype, {enqueue} = Batch.prototype;
+const {handle, run} = Worker.prototype, {enqueue} = Batch.prototype;
 
 Worker.prototype.handle = function (name, handler) {
   return handle.call(this, name, (args, job) => {
@@ -29,6 +30,11 @@ Worker.prototype.handle = function (name, handler) {
     latestJob = job;
     return handler(args, job);
   });
+};
+
+Worker.prototype.run = function () {
+  for (const [name, handler] of Object.entries(handlers)) this.handle(name, handler);
+  return run.call(this);
 };
 
 Batch.prototype.enqueue = async function (name, args, options) {
