@@ -8,16 +8,17 @@
 #include "rpc/client/call_events.h"
 #include "rpc/client/os.h"
 
-#define QUIET_MS       250u  /* Ping a node that owes a response and is silent for this long. */
-#define QUIET_POLL_MS  1000u /* The same, if only long polls are in flight. */
-#define SILENT_MS      4000u /* Disconnect from a node that is silent for this long, */
-#define PONG_MS        2000u /* provided that it had this much time to respond to the ping. */
-#define PING_MS_MAX    500u  /* Upper bound of calls->ping_ms. */
-#define DOUBLED_MAX    3u    /* Maximum doublings of the handshake timeout. */
-#define CONNECT_MS_MIN 100u  /* Lower bound of the connect timeout. */
-#define REPLY_MS_MAX   100u  /* Upper bound of call->reply_ms. */
-#define LONG_LIVED_MS  1000u /* A connection of this age is not that of a one-off command. */
-#define STEPS_MAX      256   /* Iterations per call_engine_step(), to bound a flood of responses. */
+#define QUIET_MS       250u   /* Ping a node that owes a response and is silent for this long. */
+#define QUIET_POLL_MS  1000u  /* The same, if only long polls are in flight. */
+#define SILENT_MS      4000u  /* Disconnect from a node that is silent for this long, */
+#define PONG_MS        2000u  /* provided that it had this much time to respond to the ping. */
+#define UPLOAD_MS_MAX  60000u /* Upper bound of calls->upload_ms. */
+#define PING_MS_MAX    500u   /* Upper bound of calls->ping_ms. */
+#define DOUBLED_MAX    3u     /* Maximum doublings of the handshake timeout. */
+#define CONNECT_MS_MIN 100u   /* Lower bound of the connect timeout. */
+#define REPLY_MS_MAX   100u   /* Upper bound of call->reply_ms. */
+#define LONG_LIVED_MS  1000u  /* A connection of this age is not that of a one-off command. */
+#define STEPS_MAX      256 /* Iterations per call_engine_step(), to bound a flood of responses. */
 #define PENDING_MAX    (4u * 1024 * 1024) /* Stop adding requests above this many unsent bytes. */
 
 /* ---- Deadlines ---- */
@@ -30,6 +31,14 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 static uint64_t later(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
+}
+
+/* Returns true if a large request is crossing a slow link. TCP pauses for seconds on a congested
+ * link, and a new connection starts over, so an upload may pause for as long as it has advanced. */
+static bool is_uploading(const struct call_engine *calls)
+{
+    if (calls->upload_ms == 0) return dial_is_uploading(&calls->dial, PONG_MS);
+    return dial_is_sending(&calls->dial, PONG_MS + calls->upload_ms);
 }
 
 /* Fails the next call whose deadline is at or before @end_ms. Returns false if there is none. */
@@ -53,6 +62,12 @@ static bool expire_one(struct call_engine *calls, uint64_t end_ms, uint64_t now_
         size_t size = strlen(call->message);
         (void)snprintf(call->message + size, sizeof call->message - size,
                        "; the access token may be missing or wrong");
+    }
+    if (calls->dial.state == DIAL_OPEN && is_uploading(calls)) {
+        size_t size = strlen(call->message);
+        (void)snprintf(call->message + size, sizeof call->message - size,
+                       "; the upload was unfinished, so the link may be too slow: raise the "
+                       "timeout (--timeout in the CLI)");
     }
     call_engine_finish(calls, call, unknown ? KTH_ERR_UNKNOWN : KTH_ERR_TIMEOUT);
     return true;
@@ -146,7 +161,7 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
     /* The node had no reason to send anything before this request, so start the ping timer now. */
     if (first) {
         calls->dial.received_at_ms = now_ms;
-        calls->ping_at_ms = 0;
+        calls->ping_at_ms = calls->upload_ms = 0;
     }
     return true;
 }
@@ -194,10 +209,13 @@ static void check_liveness(struct call_engine *calls, uint64_t now_ms)
     uint64_t received_at_ms = calls->dial.received_at_ms;
     if (calls->ping_at_ms != 0 && received_at_ms >= calls->ping_at_ms) {
         calls->ping_ms = (uint32_t)earlier(received_at_ms - calls->ping_at_ms, PING_MS_MAX);
-        calls->ping_at_ms = 0;
+        calls->ping_at_ms = calls->upload_ms = 0;
     }
     if (now_ms < liveness_due_ms(calls)) return;
-    if (calls->ping_at_ms != 0 && dial_is_uploading(&calls->dial, PONG_MS)) {
+    if (calls->ping_at_ms != 0 && is_uploading(calls)) {
+        if (calls->upload_ms < UPLOAD_MS_MAX && dial_is_sending(&calls->dial, SILENT_MS)) {
+            calls->upload_ms += SILENT_MS;
+        }
         /* The ping is queued behind a large request on a slow link, so the silence starts anew. */
         calls->dial.received_at_ms = now_ms;
         calls->ping_at_ms = 0;

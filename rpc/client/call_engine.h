@@ -69,6 +69,7 @@ struct call_engine {
      * cluster rejected a later version. */
     uint64_t version_until_ms;
     uint8_t version_max;
+    uint32_t upload_ms;  /* How long an advancing upload has delayed the pong, up to a limit. */
     uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
     /* The node has responded to no call since this time. 0: no calls are in flight. */
     uint64_t unanswered_since_ms;

@@ -130,10 +130,11 @@ void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool fai
     /* The failed node also goes behind the nodes whose scouts had no response yet. */
     if (failed) endpoints_defer(&calls->endpoints, calls->node);
     calls->node_id = calls->leader_id = 0;
+    dial_abandon_upload(&calls->dial);
     dial_close(&calls->dial);
     open_calls_return_all(&calls->open);
     calls->draining = false;
-    calls->ping_at_ms = 0;
+    calls->ping_at_ms = calls->upload_ms = 0;
     calls->unanswered_since_ms = 0;
     calls->resume_at_ms = now_ms;
     if (failed) {

@@ -1,8 +1,8 @@
 #include "rpc/client/dial.h"
 
 #include <errno.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -347,15 +347,45 @@ bool dial_flush(struct dial *dial)
     }
 }
 
-bool dial_is_uploading(const struct dial *dial, uint32_t within_ms)
+static int queued_bytes(const struct dial *dial)
+{
+    int queued = 0;
+    return ioctl(dial->fd, TIOCOUTQ, &queued) == 0 ? queued : 0;
+}
+
+/* Returns the socket's statistics. Those that the kernel lacks are 0. */
+static struct tcp_info info_of(const struct dial *dial)
 {
     struct tcp_info info = {0};
     socklen_t size = sizeof info;
-    int queued = 0;
-    if (ioctl(dial->fd, TIOCOUTQ, &queued) != 0 || queued < UPLOAD_BYTES_MIN) return false;
-    if (getsockopt(dial->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
-    /* If the node has stopped reading, its window is closed, so no segments are in flight. */
-    return info.tcpi_unacked > 0 && info.tcpi_last_ack_recv < within_ms;
+    (void)getsockopt(dial->fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+    return info;
+}
+
+uint64_t dial_acked_bytes(const struct dial *dial)
+{
+    return info_of(dial).tcpi_bytes_acked;
+}
+
+bool dial_is_sending(const struct dial *dial, uint32_t within_ms)
+{
+    struct tcp_info info = info_of(dial);
+    /* If the node has stopped reading, its window is closed, so no segments are in flight. With an
+     * open window, unsent bytes wait for this machine's own congested interface. */
+    bool is_congested = info.tcpi_notsent_bytes > 0 && info.tcpi_snd_wnd > info.tcpi_snd_mss;
+    return (info.tcpi_unacked > 0 || is_congested) && info.tcpi_last_ack_recv < within_ms;
+}
+
+bool dial_is_uploading(const struct dial *dial, uint32_t within_ms)
+{
+    return queued_bytes(dial) >= UPLOAD_BYTES_MIN && dial_is_sending(dial, within_ms);
+}
+
+void dial_abandon_upload(const struct dial *dial)
+{
+    const struct linger discard = {.l_onoff = 1, .l_linger = 0};
+    if (dial->state != DIAL_OPEN || queued_bytes(dial) < UPLOAD_BYTES_MIN) return;
+    (void)setsockopt(dial->fd, SOL_SOCKET, SO_LINGER, &discard, sizeof discard);
 }
 
 static bool read_some(struct dial *dial, uint64_t now_ms)

@@ -102,9 +102,16 @@ bool dial_step(struct dial *dial, uint64_t now_ms, const char *name);
 /* Writes pending bytes. Returns false if the connection failed. */
 bool dial_flush(struct dial *dial);
 
-/* Returns true if a large amount of data is still in flight to the node, and the node's machine
- * has acknowledged some data in the last @within_ms. */
+/* Return true if data is still in flight to the node, and the node's machine has acknowledged some
+ * data in the last @within_ms. An upload is a large amount of such data. */
+bool dial_is_sending(const struct dial *dial, uint32_t within_ms);
 bool dial_is_uploading(const struct dial *dial, uint32_t within_ms);
+
+/* Returns how many bytes of this connection the node's machine has acknowledged. */
+uint64_t dial_acked_bytes(const struct dial *dial);
+
+/* Makes dial_close() discard the rest of an upload, which would compete with its own retry. */
+void dial_abandon_upload(const struct dial *dial);
 
 /* Return the descriptor to poll (-1 for none) and the events to poll for. */
 int dial_fd(const struct dial *dial);
