@@ -124,6 +124,9 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 			if failed+1 >= len(c.nodes) && ctx.Err() != context.Canceled { // the later nodes got little time in this call
 				c.nodeIndex.Store((first + 1) % int32(len(c.nodes)))
 			}
+			if isUpload && r.maybeDone && ctx.Err() == nil {
+				last = fmt.Errorf("%w; the request is large, so the link may be too slow: raise the timeout (KATHIKON_TIMEOUT)", last)
+			}
 			return gaveUp(last, r.maybeDone && r.method != http.MethodGet, ctx.Err())
 		}
 	}

@@ -19,6 +19,7 @@ import {sleep} from "./sleep.js";
 // the request had no effect.
 const transitMarginMs = 500;
 const uploadBytes = 1 << 15; // a larger request is an upload, which may need most of its time on a slow link
+const uploadAdvice = "; the request is large, so the link may be too slow: raise the timeout (KATHIKON_TIMEOUT)";
 const uploadHeader = {"Kathikon-Timeout-Start": "body"};
 
 const isJson = ({headers}) => String(headers.get("content-type")).includes("json");
@@ -106,7 +107,7 @@ export class Transport {
       const pause = tries.pauseMs(performance.now(), retryAfterMsOf(reply));
       if (pause === null) {
         if (tries.failed >= endpoints.length) this.first = (first + 1) % endpoints.length; // the later nodes got little time
-        const text = `request timed out; last error: ${lastError.message}`;
+        const text = `request timed out; last error: ${lastError.message}${effect.isPossible && times.uploadMs ? uploadAdvice : ""}`;
         if (effect.isPossible && method !== "GET") throw new OutcomeUnknown(text, {type: "unknown"});
         throw new Unavailable(text, {type: "unavailable"});
       }

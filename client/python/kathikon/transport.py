@@ -42,6 +42,7 @@ TIMEOUT_MAX = 600.0  # the longest timeout that a node accepts
 TRANSIT_MARGIN = 0.5
 PROBE_TIMEOUT = 2.0  # timeout for the probe of a silent node
 LOGIN_ADVICE = "; the access token may be missing or wrong"  # a node delays its response to a failed login
+UPLOAD_ADVICE = "; the request is large, so the link may be too slow: raise the timeout (KATHIKON_TIMEOUT)"
 JSON = {"Content-Type": "application/json"}
 
 # Encodes a value that is known to be JSON. For an application's values, use to_json().
@@ -318,7 +319,7 @@ class Transport:
                 if policy.failed >= len(nodes):  # the later nodes got little time, so the next call starts with one of them
                     self._first = (first + 1) % len(nodes)
                 if delivery.may_be_applied and method != "GET":
-                    raise errors.OutcomeUnknown(f"request timed out; last error: {last_error}", "unknown") from None
+                    raise errors.OutcomeUnknown(f"request timed out; last error: {last_error}{UPLOAD_ADVICE if upload else ''}", "unknown") from None
                 raise errors.Unavailable(f"request timed out; last error: {last_error}", "unavailable") from None
             if pause:
                 await pool.pause(pause)

@@ -20,6 +20,7 @@ defmodule Kathikon.Transport do
   # has time to report that the request had no effect.
   @response_margin_ms 500
   # A node delays its response to a failed login.
+  @upload_advice "; the request is large, so the link may be too slow: raise the timeout (KATHIKON_TIMEOUT)"
   @login_advice "; the access token may be missing or wrong"
 
   def now, do: System.monotonic_time(:millisecond)
@@ -49,6 +50,7 @@ defmodule Kathikon.Transport do
         first: first,
         failed: 0,
         met_silence: false,
+        upload: false,
         maybe_done: options[:maybe_done] == true,
         timeout_at: nil,
         last_error: nil,
@@ -91,7 +93,7 @@ defmodule Kathikon.Transport do
     query = [{:timeout_ms, max(node_ms - @response_margin_ms, div(node_ms, 2))} | query]
     target = "#{call.path}?#{URI.encode_query(query)}"
     request = [call.method, target, headers, text]
-    call = %{call | timeout_at: now() + held + try_timeout}
+    call = %{call | timeout_at: now() + held + try_timeout, upload: upload}
     # An upload can delay the health checks of its own node, so they move it only once.
     silence = if not (upload and call.met_silence), do: Silence.watch(client, node, held > 0)
     response = HTTP.request(client, node, request, Client.authorization(client), held + try_timeout, silence)
@@ -185,7 +187,8 @@ defmodule Kathikon.Transport do
       # The later nodes got little time, so the next call starts with one of them.
       if call.failed >= length(nodes), do: Nodes.put({:first, nodes}, following(nodes, call.first))
       reason = if call.maybe_done and call.method != "GET", do: :unknown, else: :unavailable
-      {{:error, Error.new(reason, "request timed out; last error: #{last_error}")}, call.maybe_done}
+      advice = if call.maybe_done and call.upload, do: @upload_advice
+      {{:error, Error.new(reason, "request timed out; last error: #{last_error}#{advice}")}, call.maybe_done}
     end
   end
 

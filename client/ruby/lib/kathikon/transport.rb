@@ -63,6 +63,7 @@ module Kathikon
     NAME_UPLOAD_SHARE = 0.8 # probes cannot detect a silent address of a name, so an upload leaves time for another address
     TIMEOUT_MAX = 600.0 # the longest timeout that a node accepts
     PAUSE, PAUSE_MAX = 0.05, 1.0 # delay after all nodes have failed; doubles up to the maximum
+    UPLOAD_ADVICE = "; the request is large, so the link may be too slow: raise the timeout (KATHIKON_TIMEOUT)"
     LOGIN_ADVICE = "; the access token may be missing or wrong" # a node delays its response to a failed login
     RETRIED = [503, 504].freeze # the statuses that another node may not return
 
@@ -115,6 +116,7 @@ module Kathikon
         pause = (cluster.follow(foreign) && foreign.clear) || timer.alternative ? 0 : pause(failed, retry_after)
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
         cluster.first = cluster.after(first) if failed >= cluster.endpoints.size # the later nodes got little time in this call
+        last_error = "#{last_error}#{UPLOAD_ADVICE}" if maybe_done && upload?(content)
         raise (maybe_done && method != "GET" ? OutcomeUnknown : Unavailable), "request timed out; last error: #{last_error}#{test_advice}"
       end
     end

@@ -38,6 +38,7 @@ defmodule Producer do
 
     case if(action == "bulk", do: Kathikon.insert_all(jobs), else: Kathikon.insert(hd(jobs))) do
       {:ok, made} -> IO.puts(Map.get(made, :outcome, :stored))
+      {:error, %{reason: :unknown} = error} -> IO.puts("unknown: #{error.message}")
       {:error, error} -> IO.puts(error.reason)
     end
   end

@@ -219,7 +219,7 @@ func main() {
 		case errors.Is(err, kathikon.ErrInvalid):
 			fmt.Println("invalid")
 		case errors.Is(err, kathikon.ErrOutcomeUnknown):
-			fmt.Println("unknown")
+			fmt.Println("unknown:", err)
 		case err != nil:
 			fmt.Println(err)
 		default:

@@ -31,7 +31,7 @@ async function outcome(client, command) {
     return command.do === "bulk" ? JSON.stringify(await client.enqueueMany(jobs)) : (await client.enqueue(jobs[0])).outcome;
   } catch (error) {
     if (error instanceof Invalid || error instanceof TypeError) return "invalid";
-    return error instanceof OutcomeUnknown ? "unknown" : String(error);
+    return error instanceof OutcomeUnknown ? `unknown: ${error.message}` : String(error);
   }
 }
 

@@ -53,8 +53,8 @@ def outcome(do, jobs, trace):
         return (loop.run_until_complete(client.enqueue_async(jobs[0])) if loop else client.enqueue(jobs[0])).outcome
     except (Invalid, ValueError):
         return "invalid"
-    except OutcomeUnknown:
-        return "unknown"
+    except OutcomeUnknown as error:
+        return f"unknown: {error}"
 
 
 def manage(call, arguments):

@@ -37,8 +37,8 @@ def outcome(command)
   command[:do] == "bulk" ? Kathikon.client.enqueue_many(jobs) : Kathikon.client.enqueue(jobs.first).outcome
 rescue Kathikon::Invalid, ArgumentError
   "invalid"
-rescue Kathikon::OutcomeUnknown
-  "unknown"
+rescue Kathikon::OutcomeUnknown => e
+  "unknown: #{e.message}"
 end
 
 def manage(call:, with:)
