@@ -1,12 +1,14 @@
 /* cmd_actions.c - `kathikon cancel`, `retry`, `move` and `delete`, which take either ids or a filter,
  * and `change`, which takes ids. */
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/cli/commands.h"
 #include "client/cli/jobs/timed_keys.h"
 #include "client/cli/output.h"
 #include "client/cli/search/bulk_command.h"
+#include "client/cli/search/retry_graph.h"
 #include "client/lib/core/client.h"
 #include "raft_fsm/base/text.h"
 
@@ -72,6 +74,7 @@ const struct cli_command command_cancel = {
 
 static const struct cli_flag retry_flags[] = {
     {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
+    {"keep-going", .help = "continue after a rejected id; the ID - reads ids from stdin"},
     BULK_FLAGS("discarded"),
     CLI_FLAGS_END};
 
@@ -113,11 +116,96 @@ static int retry_one(struct cli *cli, const char *text, bool is_strict)
     return status == KTH_OK ? state_print(cli, &id, state) : cli_failed(cli, text, status);
 }
 
+/* Looks up the job with the id @text and adds it to @graph. Returns the exit code. */
+static int retry_add(struct cli *cli, const char *text, struct retry_graph *graph)
+{
+    struct query_job_row query;
+    struct call call;
+    if (!value_id("ID", text, &query.id)) return CLI_USAGE;
+    struct kth_job job = {.id = query.id};
+    client_query(cli->client, &call);
+    command_encode_query_job_row(&call.command, &query);
+    enum kth_status status = client_request(cli->client, &call);
+    if (status == KTH_OK) status = kth_job_decode(call.body.data, call.body.size, &job);
+    if (status == KTH_ERR_NOT_FOUND || status == KTH_ERR_REFUSED) status = KTH_OK;
+    if (status == KTH_OK) retry_graph_add(graph, &job);
+    call_release(&call);
+    if (graph->nodes.failed) status = KTH_ERR_NOMEM;
+    return status == KTH_OK ? CLI_OK : cli_failed(cli, text, status);
+}
+
+/* Fills @graph from the arguments, where "-" stands for stdin. Returns the exit code. */
+static int retry_add_all(struct cli *cli, struct retry_graph *graph)
+{
+    char text[64];
+    int code = CLI_OK;
+    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
+        bool is_stdin = strcmp(cli->argv[i], "-") == 0;
+        if (!is_stdin) code = retry_add(cli, cli->argv[i], graph);
+        while (is_stdin && code == CLI_OK && scanf("%63s", text) == 1) {
+            code = retry_add(cli, text, graph);
+        }
+    }
+    if (code != CLI_OK) return code;
+    if (ferror(stdin) != 0) return cli_usage(cli, "cannot read the ids from standard input");
+    return retry_graph_index(graph) ? CLI_OK : cli_failed(cli, "retry", KTH_ERR_NOMEM);
+}
+
+/* Retries the job of @node, or prints why the job is left. Returns the exit code. */
+static int retry_unless_blocked(struct cli *cli, const struct retry_node *node, bool is_down)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(&node->id, text);
+    if (node->state == 0) {
+        cli_message("%s: not retried, because the job does not exist or you cannot inspect it",
+                    text);
+        return CLI_NOT_FOUND;
+    }
+    if (node->blocker != NULL) {
+        char blocker[KTH_ID_TEXT_SIZE];
+        kth_id_format(&node->blocker->id, blocker);
+        cli_message("%s: not retried, because the job must run after job %s", text, blocker);
+        return CLI_REFUSED;
+    }
+    if (!is_down) return retry_one(cli, text, node->is_strict);
+    cli_message("%s: not retried, because the cluster has stopped responding", text);
+    return CLI_REFUSED;
+}
+
+/* Runs `retry --keep-going`. Returns the exit code of a timeout, or else of the first failure. */
+static int retry_keep_going(struct cli *cli)
+{
+    struct retry_graph graph;
+    bool is_down = false;
+    bool has_changed = false;
+    if (bulk_command_is_requested(cli)) {
+        return cli_usage(cli, "--keep-going needs ids, and accepts neither filters nor --dry-run");
+    }
+    if (!cli_connect(cli)) return CLI_USAGE;
+    retry_graph_init(&graph);
+    int code = retry_add_all(cli, &graph);
+    if (code != CLI_OK) cli_message("no job was retried");
+    struct retry_node *node = code == CLI_OK ? retry_graph_next(&graph) : NULL;
+    for (; node != NULL; node = retry_graph_next(&graph)) {
+        int one = retry_unless_blocked(cli, node, is_down);
+        bool is_timeout = one == CLI_UNREACHABLE || one == CLI_UNKNOWN;
+        /* A job that is already waiting, running or completed blocks no other job. */
+        bool needed_retry = node->state == 0 || node->state >= KTH_JOB_CANCELLED;
+        if (one != CLI_OK && needed_retry) retry_graph_leave(node);
+        if (code == CLI_OK || is_timeout) code = one;
+        is_down |= is_timeout;
+        has_changed |= one == CLI_OK;
+    }
+    retry_graph_release(&graph);
+    return cli_exit_after(has_changed, code);
+}
+
 static int retry_run(struct cli *cli)
 {
     static struct action_plan plan; /* Too large for the stack. */
     int code = CLI_OK;
     if (!cli_flags(cli)) return CLI_USAGE;
+    if (cli_given(cli, "keep-going")) return retry_keep_going(cli);
     if (bulk_command_is_requested(cli)) return bulk_command_run(cli, BULK_RETRY, NULL);
     if (!cli_connect(cli)) return CLI_USAGE;
     if (!action_plan_init(&plan, true)) return cli_failed(cli, "retry", KTH_ERR_NOMEM);

@@ -1,0 +1,55 @@
+/* retry_graph.h - The dependency graph of `kathikon retry --keep-going`.
+ *
+ * A depth-first search returns the jobs in their given order, except that a job follows its
+ * dependencies, and those follow the earlier jobs of their ordered groups. Unlike action_plan.h, the
+ * graph covers any number of jobs. This module does no I/O. */
+#ifndef KTH_CLIENT_CLI_SEARCH_RETRY_GRAPH_H
+#define KTH_CLIENT_CLI_SEARCH_RETRY_GRAPH_H
+
+#include "raft_fsm/base/buffer.h"
+#include "raft_fsm/command/job.h"
+
+#define RETRY_GRAPH_JOBS_MAX 20000000u /* The most that a cluster holds. */
+
+struct retry_node {
+    struct kth_id id;
+    uint8_t state; /* The job's state, or 0 if it is unknown. */
+    /* Set by retry_graph_next(). */
+    bool is_strict;                   /* The graph has a dependency of the job. */
+    const struct retry_node *blocker; /* The job that this job must not overtake, or NULL. */
+    /* Private. */
+    enum { RETRY_NODE_NEW, RETRY_NODE_OPEN, RETRY_NODE_DONE, RETRY_NODE_LEFT } stage;
+    uint64_t group;
+    size_t edge; /* The dependencies from `edge` up to `edge_end` are still to be visited. */
+    size_t edge_end;
+    struct retry_node *earlier; /* The previous job of the group, until it is visited. */
+    struct retry_node *head;    /* The first job of the group. */
+    const struct retry_node *group_blocker; /* Set in `head`. */
+    struct retry_node *parent;              /* Links the stack of the search. */
+};
+
+struct retry_graph {
+    struct buffer nodes;
+    struct buffer edges;
+    struct retry_node **by_id;
+    size_t id_count;
+    size_t next;
+    struct retry_node *top;
+};
+
+void retry_graph_init(struct retry_graph *graph);
+void retry_graph_release(struct retry_graph *graph);
+
+/* Adds @job, of which only the id is required. A repeated id is ignored. */
+void retry_graph_add(struct retry_graph *graph, const struct kth_job *job);
+
+/* Ends the adding. Returns false if memory has run out. */
+bool retry_graph_index(struct retry_graph *graph);
+
+/* Returns the next job, or NULL after the last. */
+struct retry_node *retry_graph_next(struct retry_graph *graph);
+
+/* Records that @node was not retried, which blocks its dependents and the rest of its group. */
+void retry_graph_leave(struct retry_node *node);
+
+#endif

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# Tests `retry --keep-going`, and the merge runbook's command that uses it.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+cd "$scratch" || exit 1
+start_node node
+
+id() { printf '%032d\n' "$@"; }
+job() { # NUMBER [JSON_MEMBERS]
+  printf '{"id":"%032d","worker":"w"%s}\n' "$1" "${2:+,$2}"
+}
+after() { echo "\"after\":[\"$(id "$1")\"]"; }
+group() { echo "\"group\":\"$1\",\"group_ordered\":true"; }
+expect_ids() { # FILE NUMBER...
+  [ "$(grep -oE '[0-9]{32}:' "$1" | tr -d :)" = "$(id "${@:2}")" ] || fail "expected the jobs ${*:2:20}: $(head -n 20 "$1")"
+}
+{
+  job 1 "$(group a)"
+  job 2 "$(group a),\"unique_key\":\"taken\""
+  job 3 "$(group a)"
+  job 4 "$(group b),$(after 2)"
+  job 5 "$(group b)"
+  job 6 "$(group c)"
+  job 7 "$(group c)"
+  job 8 "$(after 7)"
+  job 9 "$(group d)"
+  job 10 "$(group d),$(after 9)"
+  job 11 "$(after 9)"
+  for number in {100..1100}; do job "$number"; done
+} >jobs.jsonl
+quietly "$kathikon" enqueue --jsonl jobs.jsonl
+quietly "$kathikon" --yes cancel --queue default
+quietly "$kathikon" enqueue holder --unique taken
+
+"$kathikon" retry "$(id 2)" "$(id 100)" >out 2>error
+[ "$? $(cat out)" = '1 ' ] || fail "a plain retry has continued: $(cat out)"
+{ id 100 && echo invalid; } | "$kathikon" retry --keep-going - >out 2>error
+[ "$? $(cat out)" = '2 ' ] || fail "an invalid id was accepted: $(cat out)"
+"$kathikon" --yes retry --keep-going --queue default 2>error
+[ $? = 2 ] || fail 'a filter was accepted'
+quietly "$kathikon" retry --keep-going - </dev/null
+
+# Dependents come more than a page before their dependencies, job 10 contradicts its group's order, and job 99 does not exist.
+id 8 11 {100..1100} 1 2 3 5 6 7 7 10 9 99 | "$kathikon" retry --keep-going "$(id 4)" - >out 2>error
+[ $? = 1 ] || fail "the exit code is not 1: $(cat error)"
+expect_ids out 1 6 7 8 9 11 {100..1100} 10
+expect_ids error 2 4 3 5 99
+[ "$("$kathikon" --json stats | jq .counts.cancelled)" = 4 ] || fail 'the wrong jobs were left'
+passed 'a rejected job strands only its dependents and the rest of their groups'
+
+# The runbook's filter gets a real dump, in which jobs 21 and 26 have expired. Job 26 is not held.
+{
+  job 21 '"expires_in_ms":86400000,"queue":"late"'
+  job 22 "$(after 21)"
+  job 23 "$(after 22)"
+  job 24 "$(after 21),\"if_failed\":\"run\""
+  job 25 '"expires_in_ms":86400000'
+  job 26 '"expires_in_ms":86400000,"queue":"late"'
+  job 27 "$(after 26)"
+} >jobs.jsonl
+quietly "$kathikon" enqueue --jsonl jobs.jsonl
+"$kathikon" cluster dump 2>/dev/null | jq -c 'if .worker and .queue == "late" then .expires_at_ms -= 90000000 else . end' >old-1.jsonl
+id 27 25 24 23 22 21 >held.txt
+quietly xargs -a held.txt "$kathikon" cancel
+sed -n '/^jq /,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
+PATH=$build:$PATH quietly bash -eo pipefail retry.sh
+expect_ids said 27 25 24
+passed 'the merge runbook leaves expired jobs and their dependents'
