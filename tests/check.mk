@@ -115,7 +115,7 @@ scripts = $(if $(wildcard tests/integration),$(foreach s,$(1),$(or $(wildcard te
 FIRST_SCRIPTS  := $(call scripts,http_api jobs_operate golden@newest readme)
 FIRST_PROGRAMS := $(addprefix $(B)/tests/integration/,cluster/test_failover library/test_client)
 # These scripts cover packages, pages and other programs. They can read any file, and they start first, the longest at the front.
-LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks client_python client_javascript \
+LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks client_python client_javascript relay_link retry_keep_going \
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   lagging_nodes push static_names notify migrating development applications)

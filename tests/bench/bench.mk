@@ -97,6 +97,11 @@ bench-overload: $(B)/kathikond $(B)/tests/chaos/shim.so
 bench-relay: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/relay.sh
 
+# Measures how much of a narrow link the relays use. It takes about 12 minutes, and needs little CPU time.
+.PHONY: bench-relay-link
+bench-relay-link: $(PROGRAMS)
+	@$(TEST_ENV) tests/bench/relay_link.sh
+
 # Compares `kathikon work --url` with `--exec curl` in half a minute.
 bench-push: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/push.sh

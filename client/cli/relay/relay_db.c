@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/lib/core/bulk_call.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
 
@@ -17,8 +16,12 @@
 #define LOCK_CLASS    1802788 /* First key of the advisory lock. The second is the table's OID. */
 #define WAIT_STEP_MS  1000    /* Maximum interval between checks for a stop request. */
 #define STOP_MS       5000u   /* Time that the database gets to respond after a stop request. */
+#define LOCK_MS       15000u  /* A relay that hangs for this long loses the lock. */
+#define LOCK_STEP_MS  500u    /* Minimum interval between renewals or checks of the lock. */
 #define COLUMNS       "seq, id, worker, args, queue, priority, run_at, options, created_at"
 #define XMAX          "pg_snapshot_xmax(pg_current_snapshot())"
+/* At a default level of SERIALIZABLE, the relay's reads would abort the application's transactions. */
+#define ISOLATION "ISOLATION LEVEL READ COMMITTED; "
 /* A row's age in seconds. PostgreSQL cannot subtract an infinite timestamp. */
 #define AGE_S                         \
     "CASE WHEN isfinite(created_at) " \
@@ -91,6 +94,7 @@ enum kth_status relay_db_init(struct relay_db *db, const char *from, const char 
                               struct error *err)
 {
     memset(db, 0, sizeof(*db));
+    db->window = RELAY_WINDOW_MIN;
     if (relay_dsn_parse(from, db->from, err) != KTH_OK) return err->status;
     if (!names_build(db, table)) {
         return error_set(err, KTH_ERR_INVALID,
@@ -191,6 +195,25 @@ static bool result_wait(struct relay_db *db)
     return true;
 }
 
+static uint64_t number_at(const struct relay_db *db, const PGresult *result, int row, int column)
+{
+    return strtoull(db->pq->PQgetvalue(result, row, column), NULL, 10);
+}
+
+/* Waits for any outstanding results, and returns the last number in them, or 0. Ignores errors,
+ * because a lost connection also fails the next statement. */
+static uint64_t results_drain(struct relay_db *db)
+{
+    uint64_t number = 0;
+    while (result_wait(db)) {
+        PGresult *result = db->pq->PQgetResult(db->connection);
+        if (result == NULL) break;
+        if (db->pq->PQntuples(result) > 0) number = number_at(db, result, 0, 0);
+        db->pq->PQclear(result);
+    }
+    return number;
+}
+
 /* Runs the statements in db->statement and returns the status. Stores the last result in
  * *@result_out, unless that is NULL. */
 static enum kth_status run(struct relay_db *db, PGresult **result_out, struct error *err)
@@ -235,9 +258,20 @@ static void put(struct buffer *to, const char *format, ...)
     buffer_put(to, text, (size_t)size < sizeof(text) ? (size_t)size : sizeof(text) - 1);
 }
 
-static uint64_t number_at(const struct relay_db *db, const PGresult *result, int row, int column)
+/* Starts the statements of a transaction that ends with the last of them. */
+static void transaction_begin(struct relay_db *db)
 {
-    return strtoull(db->pq->PQgetvalue(result, row, column), NULL, 10);
+    buffer_clear(&db->statement);
+    put(&db->statement, "SET TRANSACTION " ISOLATION);
+}
+
+/* Runs db->statement, which the server may reject, outside a round. Returns its number, or 0. */
+static uint64_t run_optional(struct relay_db *db)
+{
+    buffer_put_u8(&db->statement, 0);
+    if (db->statement.failed) return 0;
+    (void)db->pq->PQsendQuery(db->connection, (const char *)db->statement.data);
+    return results_drain(db);
 }
 
 /* ---- Connection ---- */
@@ -287,6 +321,9 @@ static enum kth_status server_check(struct relay_db *db, struct error *err)
             "this server is older than PostgreSQL 13, the oldest version that the relay supports",
             "", err);
     }
+    transaction_begin(db);
+    put(&db->statement, "SELECT (set_config('tcp_user_timeout', '%u', true) <> '0')::int", LOCK_MS);
+    db->has_tcp_timeout = run_optional(db) == 1;
     return KTH_OK;
 }
 
@@ -302,7 +339,7 @@ enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *
     (void)db->pq->PQsetNoticeProcessor(db->connection, notice_drop, NULL);
     enum kth_status status = server_check(db, err);
     if (status == KTH_OK && db->again.size > 0) {
-        buffer_clear(&db->statement);
+        transaction_begin(db);
         buffer_put(&db->statement, db->again.data, db->again.size);
         status = run(db, NULL, err);
         if (status == KTH_OK) buffer_clear(&db->again);
@@ -333,17 +370,37 @@ static void open_count_put(uint64_t horizon, struct buffer *to)
         (unsigned long long)horizon, (unsigned long long)horizon);
 }
 
+/* Lists the same transactions, from a @snapshot in the form XMIN:XMAX:ID,ID,... with ascending ids. */
+static void open_read(const char *snapshot, uint64_t horizon, struct relay_transactions *open_out)
+{
+    char *at = NULL;
+    *open_out = (struct relay_transactions){.count = 0};
+    (void)strtoull(snapshot, &at, 10);
+    if (*at != ':') return;
+    uint64_t xmax = strtoull(at + 1, &at, 10);
+    while (*at != '\0') {
+        uint64_t id = strtoull(at + 1, &at, 10);
+        if (id == 0 || id >= horizon) break;
+        if (open_out->count < RELAY_OPEN_IDS) open_out->ids[open_out->count] = id;
+        open_out->count++;
+    }
+    for (; xmax < horizon && open_out->count < RELAY_OPEN_IDS; xmax++) {
+        open_out->ids[open_out->count++] = xmax;
+    }
+    if (xmax < horizon) open_out->count += horizon - xmax;
+}
+
 enum kth_status relay_db_peek(struct relay_db *db, struct relay_scan *scan, struct error *err)
 {
     PGresult *result = NULL;
-    buffer_clear(&db->statement);
+    transaction_begin(db);
     put(&db->statement, "SELECT coalesce((SELECT seq FROM %s WHERE ", db->outbox);
     next_put(db, scan->from, 1, &db->statement);
     if (db->may_watch) {
         /* age() counts from the next transaction id, without assigning that id. */
         put(&db->statement, "), 0), " XMAX "::text::bigint + age(" XMAX "::xid), ");
-        open_count_put(scan->horizon, &db->statement);
-        put(&db->statement, ", (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint");
+        put(&db->statement, "pg_current_snapshot(), "
+                            "(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint");
     } else {
         put(&db->statement, "), 0), 0, 0, 0");
     }
@@ -351,45 +408,46 @@ enum kth_status relay_db_peek(struct relay_db *db, struct relay_scan *scan, stru
     if (status != KTH_OK) return status;
     scan->first = number_at(db, result, 0, 0);
     scan->next_id = number_at(db, result, 0, 1);
-    scan->open_count = number_at(db, result, 0, 2);
+    open_read(db->pq->PQgetvalue(result, 0, 2), scan->horizon, &scan->open);
     scan->started_us = number_at(db, result, 0, 3);
     db->pq->PQclear(result);
     return KTH_OK;
 }
 
 /* The result columns of the query in select_put(). */
-enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE, CALLED };
+enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE, CALLED, HAS_NEXT };
 
 /* Builds the statements that open a transaction and select the next rows to relay.
  *
  * - The query tries to take the advisory lock once, before it reads any row.
- * - The query selects only as many rows as fit into one bulk request (bulk_call.h), because
- *   concurrent requests could arrive out of order.
+ * - The server ends the session of a hung relay. A session that is sending rows is not idle, so
+ *   that takes two timeouts.
  * - Times are truncated to milliseconds before they are converted to numbers, so that all
  *   PostgreSQL versions give the same result.
  * - The commit is asynchronous. If a crash loses the DELETE, the relay only sends the rows again,
  *   which is harmless. */
 static void select_put(const struct relay_db *db, const struct relay_scan *scan, struct buffer *to)
 {
+    put(to, "BEGIN " ISOLATION "SET LOCAL idle_in_transaction_session_timeout = %u; ", LOCK_MS);
+    if (db->has_tcp_timeout) put(to, "SET LOCAL tcp_user_timeout = %u; ", LOCK_MS);
     put(to,
-        "BEGIN; SET LOCAL idle_in_transaction_session_timeout = 15000; "
         "SET LOCAL synchronous_commit = off; "
         "SELECT seq, id, worker, args, queue, priority, CASE WHEN run_at IS NULL THEN '' "
         "WHEN isfinite(run_at) THEN "
         "(extract(epoch FROM date_trunc('milliseconds', run_at)) * 1000)::bigint::text "
-        "ELSE run_at::text END, options, " AGE_S ", " CALLED_MS " FROM "
-        "(SELECT *, row_number() OVER (ORDER BY seq) AS place, sum(128 + octet_length(worker) + "
+        "ELSE run_at::text END, options, " AGE_S ", " CALLED_MS ", has_next FROM "
+        "(SELECT *, lead(1) OVER (ORDER BY seq) AS has_next, "
+        "row_number() OVER (ORDER BY seq) AS place, sum(128 + octet_length(worker) + "
         "octet_length(args) + octet_length(queue) + coalesce(octet_length(options::text), 0)) "
         "OVER (ORDER BY seq) AS bytes FROM (SELECT * FROM %s WHERE "
         "(SELECT pg_try_advisory_xact_lock(%d, '%s'::regclass::oid::int)) AND ",
         db->outbox, db->outbox, LOCK_CLASS, db->outbox);
     if (scan->from > 0) {
         open_count_put(scan->horizon, to);
-        put(to, " = %llu AND ", (unsigned long long)scan->open_count);
+        put(to, " = %llu AND ", (unsigned long long)scan->open.count);
     }
     next_put(db, scan->from, RELAY_ROWS_MAX, to);
-    put(to, ") AS next) AS sized WHERE place = 1 OR bytes <= %u ORDER BY seq",
-        BULK_CALL_REQUEST_BYTES);
+    put(to, ") AS next) AS sized WHERE place = 1 OR bytes <= %zu ORDER BY seq", db->window);
 }
 
 static void row_read(const struct relay_db *db, int at, struct relay_row *row_out)
@@ -415,15 +473,56 @@ enum kth_status relay_db_take(struct relay_db *db, const struct relay_scan *scan
 {
     buffer_clear(&db->statement);
     select_put(db, scan, &db->statement);
-    db->count = 0;
+    uint64_t began_ms = os_now_ms();
     enum kth_status status = run(db, &db->taken, err);
+    db->count = status == KTH_OK ? (size_t)db->pq->PQntuples(db->taken) : 0;
+    db->has_more = db->count > 0 && number_at(db, db->taken, (int)db->count - 1, HAS_NEXT) == 1;
+    db->renew_ms = began_ms + LOCK_STEP_MS;
+    if (status != KTH_OK || db->count > 0) {
+        enum relay_transfer transfer = db->has_more ? RELAY_TRANSFER_FULL : RELAY_TRANSFER_SHORT;
+        if (status != KTH_OK) transfer = RELAY_TRANSFER_FAILED;
+        db->read_ms = os_now_ms() - began_ms;
+        db->window = relay_window_next(db->window, transfer, db->read_ms);
+    }
     if (status != KTH_OK) return status;
-    db->count = (size_t)db->pq->PQntuples(db->taken);
     for (size_t i = 0; i < db->count; i++) {
         row_read(db, (int)i, &db->rows[i]);
     }
     db->oldest_s = db->count > 0 ? number_at(db, db->taken, 0, AGE) : 0;
     return KTH_OK;
+}
+
+void relay_db_renew(struct relay_db *db)
+{
+    if (os_now_ms() < db->renew_ms || db->pq->PQconsumeInput(db->connection) == 0) return;
+    while (db->pq->PQisBusy(db->connection) == 0) {
+        PGresult *result = db->pq->PQgetResult(db->connection);
+        if (result == NULL) {
+            (void)db->pq->PQsendQuery(db->connection, "SELECT 1");
+            db->renew_ms = os_now_ms() + LOCK_STEP_MS;
+            return;
+        }
+        db->pq->PQclear(result);
+    }
+}
+
+/* Ends the session of a relay that holds the lock and has stopped reading its rows, where no TCP
+ * timeout can do so, as on a Unix socket. A relay that reads slowly itself waits longer, so that
+ * two slow relays cannot keep interrupting each other. */
+static void holder_evict(struct relay_db *db)
+{
+    if (os_now_ms() < db->evict_ms) return;
+    transaction_begin(db);
+    put(&db->statement,
+        "SELECT count(pg_terminate_backend(pid)) + 1 FROM pg_stat_activity "
+        "WHERE datname = current_database() AND wait_event = 'ClientWrite' AND %s "
+        "AND query_start < now() - interval '%llu ms' AND query LIKE 'BEGIN%%' "
+        "AND pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted "
+        "AND classid = %d AND objid = '%s'::regclass AND objsubid = 2)",
+        db->has_tcp_timeout ? "client_port = -1" : "true",
+        LOCK_MS + 2 * (unsigned long long)db->read_ms, LOCK_CLASS, db->outbox);
+    bool is_allowed = run_optional(db) > 0;
+    db->evict_ms = os_now_ms() + (is_allowed ? LOCK_STEP_MS : RELAY_LOG_MS);
 }
 
 static bool is_delivered(const struct relay_outcome *outcome)
@@ -474,7 +573,7 @@ enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
 {
     PGresult *result = NULL;
     *sifted_out = (struct relay_unreadable){0};
-    buffer_clear(&db->statement);
+    transaction_begin(db);
     /* Statements that are sent together form one transaction, in which now() is constant.
      * `refused_at = now()` therefore selects the rows that this transaction rejected. */
     put(&db->statement,
@@ -511,6 +610,7 @@ enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome 
                                 struct error *err)
 {
     size_t gone = 0;
+    (void)results_drain(db); /* A renewal may be outstanding. */
     buffer_clear(&db->again);
     for (size_t i = 0; i < db->count; i++) {
         if (is_delivered(&outcomes[i])) gone++;
@@ -529,15 +629,35 @@ enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome 
     buffer_clear(&db->again);
     db->pq->PQclear(db->taken);
     db->taken = NULL;
+    if (db->count == 0) holder_evict(db);
     db->count = 0;
     return KTH_OK;
+}
+
+enum relay_access relay_db_access(struct relay_db *db)
+{
+    transaction_begin(db);
+    /* A command needs one permissive policy and all restrictive ones. Role 0 is PUBLIC. */
+    put(&db->statement,
+        "SELECT CASE WHEN NOT row_security_active('%s') THEN %d "
+        "WHEN bool_or(polpermissive AND polcmd <> 'd') IS NOT TRUE THEN %d "
+        "WHEN bool_or(polpermissive AND always AND polcmd <> 'd') "
+        "AND bool_or(polpermissive AND always AND polcmd <> 'r') "
+        "AND bool_and(polpermissive OR always) THEN %d ELSE %d END "
+        "FROM (SELECT polpermissive, polcmd, pg_get_expr(polqual, polrelid) = 'true' AS always "
+        "FROM pg_policy WHERE polrelid = '%s'::regclass AND polcmd IN ('*', 'r', 'd') "
+        "AND polqual IS NOT NULL AND EXISTS (SELECT FROM unnest(polroles) AS holder "
+        "WHERE holder = 0 OR pg_has_role(holder, 'USAGE'))) AS policies",
+        db->outbox, RELAY_ACCESS_ALL, RELAY_ACCESS_NONE, RELAY_ACCESS_ALL, RELAY_ACCESS_SOME,
+        db->outbox);
+    return (enum relay_access)run_optional(db);
 }
 
 enum kth_status relay_db_status(struct relay_db *db, struct relay_status *status_out,
                                 struct error *err)
 {
     PGresult *result = NULL;
-    buffer_clear(&db->statement);
+    transaction_begin(db);
     put(&db->statement,
         "SELECT count(*), coalesce(max(" AGE_S "), 0), "
         "(SELECT count(*) FROM %s) FROM %s",

@@ -14,6 +14,7 @@
 #include "client/cli/relay/relay_dsn.h"
 #include "client/cli/relay/relay_pq.h"
 #include "client/cli/relay/relay_source.h"
+#include "client/cli/relay/relay_watermark.h"
 
 #define RELAY_TABLE_MAX 136u /* Fits "SCHEMA"."NAME" with up to 63 bytes each. */
 
@@ -26,9 +27,15 @@ struct relay_db {
     const struct relay_held *held; /* The queues whose rows are skipped. Set it before a round. */
     char outbox[RELAY_TABLE_MAX];  /* Quoted table names. */
     char refused[RELAY_TABLE_MAX];
-    PGconn *connection; /* NULL if not connected. */
-    bool may_watch;     /* The user may call the functions that the watermark needs. */
-    PGresult *taken;    /* Owns the strings in `rows`. */
+    PGconn *connection;   /* NULL if not connected. */
+    bool may_watch;       /* The user may call the functions that the watermark needs. */
+    bool has_tcp_timeout; /* The server supports tcp_user_timeout on this connection. */
+    size_t window;        /* The size limit of the next round. */
+    uint64_t read_ms;     /* How long the last attempt to read rows took. */
+    uint64_t renew_ms;    /* When the lock may be renewed next. */
+    uint64_t evict_ms;    /* When to look for a hung holder of the lock next. */
+    bool has_more;        /* The window has left rows for the next round. */
+    PGresult *taken;      /* Owns the strings in `rows`. */
     struct relay_row rows[RELAY_ROWS_MAX];
     size_t count;
     uint64_t oldest_s;       /* Age of the first row. */
@@ -54,10 +61,10 @@ enum kth_status relay_db_open(struct relay_db *db, bool *new_out, struct error *
 
 /* One scan of the outbox. The caller sets `from` and `horizon` (see relay_watermark.h). */
 struct relay_scan {
-    uint64_t from;       /* The scan starts after this sequence number. */
-    uint64_t horizon;    /* A transaction id. */
-    uint64_t first;      /* The sequence number of the first row, or 0 if there is none. */
-    uint64_t open_count; /* The number of open transactions below the horizon. */
+    uint64_t from;    /* The scan starts after this sequence number. */
+    uint64_t horizon; /* A transaction id. */
+    uint64_t first;   /* The sequence number of the first row, or 0 if there is none. */
+    struct relay_transactions open;
     uint64_t next_id;    /* The id that the next transaction will get. */
     uint64_t started_us; /* When the server started. */
 };
@@ -66,12 +73,15 @@ struct relay_scan {
  * `first` are 0, so the watermark stays at the start of the table. */
 enum kth_status relay_db_peek(struct relay_db *db, struct relay_scan *scan, struct error *err);
 
-/* Begins a round and fills db->rows with as many rows as fit into one request. There are no rows if
+/* Begins a round and fills db->rows with as many rows as fit into the window. There are no rows if
  * another relay holds the lock, or if rows up to scan->from may have been committed since the peek.
  * Returns KTH_ERR_FORMAT if the database cannot return one of the rows. Call
  * relay_db_reject_unreadable() in that case. */
 enum kth_status relay_db_take(struct relay_db *db, const struct relay_scan *scan,
                               struct error *err);
+
+/* Renews the round's lock without blocking. A failure shows when the round ends. */
+void relay_db_renew(struct relay_db *db);
 
 /* Ends the round and returns the status. Deletes the delivered rows, and moves rejected rows to
  * kathikon_refused with their reason. */
@@ -91,6 +101,12 @@ struct relay_unreadable {
  * to UTF-8. A database with a legacy encoding can hold arbitrary bytes. */
 enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
                                            struct relay_unreadable *sifted_out, struct error *err);
+
+enum relay_access { RELAY_ACCESS_ALL, RELAY_ACCESS_SOME, RELAY_ACCESS_NONE };
+
+/* Returns which rows the outbox's row-level security lets the relay read and delete. Returns
+ * RELAY_ACCESS_ALL if the server does not tell. */
+enum relay_access relay_db_access(struct relay_db *db);
 
 enum kth_status relay_db_status(struct relay_db *db, struct relay_status *status_out,
                                 struct error *err);

@@ -25,6 +25,7 @@ static const struct {
     [RELAY_CLUSTER_DOWN] = {"cluster_away", "warning", "<4>"},
     [RELAY_QUEUE_FULL] = {"queue_full", "warning", "<4>"},
     [RELAY_ROWS_REJECTED] = {"refused", "warning", "<4>"},
+    [RELAY_ROWS_HIDDEN] = {"rows_hidden", "warning", "<4>"},
     [RELAY_BEHIND] = {"behind", "warning", "<4>"},
     [RELAY_COUNTS] = {"did", "info", "<6>"},
 };

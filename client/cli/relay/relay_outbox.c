@@ -4,6 +4,10 @@
 
 #include "rpc/client/os.h"
 
+#define ADD_POLICY "; give the relay's role a policy with USING (true) on the outbox"
+#define HIDES_ALL  "row-level security hides all rows from the relay" ADD_POLICY
+#define HIDES_SOME "row-level security may keep the relay from reading or deleting rows" ADD_POLICY
+
 static enum kth_status outbox_open(void *context, char fields_out[RELAY_FIELDS_MAX],
                                    struct error *err)
 {
@@ -48,13 +52,30 @@ static enum kth_status scan_begin(struct relay_outbox *outbox, struct relay_scan
     scan->horizon = mark->horizon;
     enum kth_status status = relay_db_peek(&outbox->db, scan, err);
     if (status != KTH_OK) return status;
-    relay_watermark_observe_transactions(mark, scan->next_id, scan->open_count);
+    relay_watermark_observe_transactions(mark, scan->next_id, &scan->open);
     /* After a failover, which a pooler can hide, the new primary may reuse sequence numbers. */
     if (scan->started_us != outbox->started_us) relay_watermark_init(mark, os_now_ms());
     outbox->started_us = scan->started_us;
-    if (!mark->full_scan || scan->from == 0) return KTH_OK;
-    scan->from = 0;
-    return relay_db_peek(&outbox->db, scan, err);
+    if (scan->from == mark->from) return KTH_OK;
+    scan->from = mark->from;
+    status = relay_db_peek(&outbox->db, scan, err);
+    /* If an older transaction has just ended too, the round must take no rows. */
+    scan->open = mark->open;
+    return status;
+}
+
+/* Checks the row-level security every few seconds. A policy with a condition may be intended, so
+ * the relay logs it only once. */
+static void access_check(struct relay_outbox *outbox)
+{
+    if (os_now_ms() < outbox->check_ms) return;
+    outbox->check_ms = os_now_ms() + RELAY_FULL_SCAN_MS;
+    enum relay_access access = relay_db_access(&outbox->db);
+    bool is_new = access != outbox->access;
+    outbox->access = access;
+    if (is_new) relay_log_resolved(RELAY_ROWS_HIDDEN);
+    if (access == RELAY_ACCESS_NONE) relay_log_throttled(RELAY_ROWS_HIDDEN, "why=" HIDES_ALL);
+    if (access == RELAY_ACCESS_SOME && is_new) relay_log(RELAY_ROWS_HIDDEN, "why=" HIDES_SOME);
 }
 
 static enum kth_status outbox_take(void *context, bool all, const struct relay_held *held,
@@ -64,6 +85,7 @@ static enum kth_status outbox_take(void *context, bool all, const struct relay_h
     struct relay_db *db = &outbox->db;
     struct relay_scan scan = {.first = 0};
     db->held = held;
+    access_check(outbox);
     if (all) relay_watermark_force_full_scan(&outbox->mark);
     enum kth_status status = scan_begin(outbox, &scan, err);
     uint64_t first = scan.first;
@@ -72,8 +94,11 @@ static enum kth_status outbox_take(void *context, bool all, const struct relay_h
     if (status != KTH_OK) return status;
     relay_watermark_observe(&outbox->mark, first,
                             db->count > 0 ? db->rows[db->count - 1].seq : first);
-    *round_out = (struct relay_round){
-        .rows = db->rows, .count = db->count, .has_rows = first != 0, .oldest_s = db->oldest_s};
+    *round_out = (struct relay_round){.rows = db->rows,
+                                      .count = db->count,
+                                      .has_rows = first != 0,
+                                      .has_more = db->has_more,
+                                      .oldest_s = db->oldest_s};
     return KTH_OK;
 }
 
@@ -93,12 +118,22 @@ static enum kth_status outbox_settle(void *context, const struct relay_outcome *
 static enum kth_status outbox_status(void *context, struct relay_status *status_out,
                                      struct error *err)
 {
-    return relay_db_status(&((struct relay_outbox *)context)->db, status_out, err);
+    struct relay_db *db = &((struct relay_outbox *)context)->db;
+    enum relay_access access = relay_db_access(db);
+    if (access == RELAY_ACCESS_NONE) return error_set(err, KTH_ERR_REFUSED, HIDES_ALL);
+    enum kth_status status = relay_db_status(db, status_out, err);
+    if (status == KTH_OK && access == RELAY_ACCESS_SOME) status_out->warning = HIDES_SOME;
+    return status;
+}
+
+static void outbox_renew(void *context)
+{
+    relay_db_renew(&((struct relay_outbox *)context)->db);
 }
 
 struct relay_source relay_outbox_source(struct relay_outbox *outbox)
 {
     relay_watermark_init(&outbox->mark, os_now_ms());
-    return (struct relay_source){outbox,      RELAY_DB_DOWN, outbox_open,  outbox_take,
-                                 outbox_name, outbox_settle, outbox_status};
+    return (struct relay_source){outbox,      RELAY_DB_DOWN, outbox_open,   outbox_take,
+                                 outbox_name, outbox_settle, outbox_status, outbox_renew};
 }

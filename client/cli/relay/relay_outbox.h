@@ -10,6 +10,8 @@ struct relay_outbox {
     struct relay_db db; /* The caller initializes and releases this. */
     struct relay_watermark mark;
     uint64_t started_us; /* The start time of the server that the watermark describes. */
+    enum relay_access access;
+    uint64_t check_ms; /* When to update `access`. */
 };
 
 struct relay_source relay_outbox_source(struct relay_outbox *outbox);

@@ -5,7 +5,7 @@
 #include "rpc/client/values/safe_text.h"
 
 struct sending {
-    const struct relay_cluster *cluster;
+    struct relay_cluster *cluster;
     struct relay_held *held;
     struct relay_outcome *outcomes;
     struct pending_job jobs[RELAY_ROWS_MAX]; /* The jobs of the valid rows. */
@@ -14,7 +14,7 @@ struct sending {
     size_t count;
     enum kth_status status; /* Why the first undelivered row must be retried. */
     uint64_t until_ms;      /* No request starts after this time. */
-    bool is_cut;            /* A queue must be held, so no further request is sent. */
+    bool is_cut;            /* A queue must be held or the time is up, so sending ends. */
 };
 
 static enum relay_fate fate_of(enum kth_status status)
@@ -77,7 +77,7 @@ static size_t request_size(const struct pending_job *jobs, size_t count)
 {
     struct job_group group;
     struct job_group other;
-    size_t size = enqueue_fits(jobs, count);
+    size_t size = count;
     for (size_t i = 0; i < size; i++) {
         if (!job_group_find(jobs[i].spec.options, &group) || !group.ordered) continue;
         if (!pending_job_has(&jobs[i], JOB_OPTION_AFTER)) continue;
@@ -93,7 +93,7 @@ static size_t request_size(const struct pending_job *jobs, size_t count)
  * earlier one. Returns the status of the last request. */
 static enum kth_status jobs_send(struct sending *sending, size_t first, size_t count)
 {
-    const struct relay_cluster *cluster = sending->cluster;
+    struct relay_cluster *cluster = sending->cluster;
     struct pending_job *jobs = &sending->jobs[first];
     enum kth_status status = KTH_OK;
     /* Only jobs without an outcome are sent, and queues_send() sends jobs a second time. */
@@ -102,9 +102,16 @@ static enum kth_status jobs_send(struct sending *sending, size_t first, size_t c
     }
     for (size_t begin = 0, end = 0; status == KTH_OK && !sending->is_cut && begin < count;
          begin = end) {
-        if (begin > 0 && cluster->now_ms() >= sending->until_ms) return KTH_ERR_TIMEOUT;
-        end = begin + request_size(&jobs[begin], count - begin);
+        size_t fit = enqueue_fits(&jobs[begin], count - begin, cluster->window);
+        end = begin + request_size(&jobs[begin], fit);
+        uint64_t began_ms = cluster->now_ms();
         status = cluster->enqueue(cluster->context, &jobs[begin], end - begin);
+        uint64_t now_ms = cluster->now_ms();
+        bool is_full = end == begin + fit && end < count;
+        enum relay_transfer transfer = is_full ? RELAY_TRANSFER_FULL : RELAY_TRANSFER_SHORT;
+        if (status != KTH_OK) transfer = RELAY_TRANSFER_FAILED;
+        cluster->window = relay_window_next(cluster->window, transfer, now_ms - began_ms);
+        sending->is_cut = status == KTH_OK && end < count && now_ms >= sending->until_ms;
         /* There may be room by the next request, whose jobs would then overtake this one. */
         for (size_t i = begin; status == KTH_OK && i < end; i++) {
             bool blocks_group = fate_of(jobs[i].status) == RELAY_RETRY &&
@@ -187,7 +194,7 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
     if (fate == RELAY_RETRY && sending->status == KTH_OK) sending->status = status;
 }
 
-enum kth_status relay_send(const struct relay_cluster *cluster, struct relay_held *held,
+enum kth_status relay_send(struct relay_cluster *cluster, struct relay_held *held,
                            const struct relay_row *rows, size_t count,
                            struct relay_outcome *outcomes_out)
 {

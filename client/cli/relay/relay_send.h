@@ -4,6 +4,7 @@
 
 #include "client/cli/relay/relay_held.h"
 #include "client/cli/relay/relay_row.h"
+#include "client/cli/relay/relay_window.h"
 
 /* Maximum number of rows per round. This many jobs fit into one bulk request. */
 #define RELAY_ROWS_MAX 1000u
@@ -31,14 +32,15 @@ struct relay_cluster {
     /* Returns true if the cluster responds and accepts the relay's access token. */
     bool (*answers)(void *context);
     uint64_t (*now_ms)(void);
+    size_t window; /* The size limit of the next request, which relay_send() adjusts. */
 };
 
-/* Sends up to RELAY_ROWS_MAX rows in order, taking at most about RELAY_SEND_MS. Returns the error
- * of the first row that needs a retry, or KTH_OK.
+/* Sends up to RELAY_ROWS_MAX rows in order, and starts no request after about RELAY_SEND_MS.
+ * Returns the error of the first row that has failed and needs a retry, or KTH_OK.
  *
  * A full queue is not an error. The function adds that queue to @held and sends no further request.
  * The unsent rows, which include the rows of held queues, get RELAY_RETRY. */
-enum kth_status relay_send(const struct relay_cluster *cluster, struct relay_held *held,
+enum kth_status relay_send(struct relay_cluster *cluster, struct relay_held *held,
                            const struct relay_row *rows, size_t count,
                            struct relay_outcome *outcomes_out);
 

@@ -5,16 +5,15 @@
 #include <time.h>
 
 #include "client/cli/output.h"
+#include "client/cli/relay/relay_cluster.h"
 #include "client/cli/relay/relay_watermark.h"
-#include "client/lib/calls/enqueue_late.h"
 #include "rpc/client/os.h"
 
-#define BACKOFF_MS_MIN   50u /* Initial backoff after a failure. It doubles each time. */
-#define BACKOFF_MS_MAX   2000u
-#define PROBE_TIMEOUT_MS 2000u
-#define STEP_MS          250u /* Sleep in steps of this length, to notice signals. */
-#define HELD_POLL_MS     100u /* Minimum poll interval while each poll must skip held rows. */
-#define BEHIND_S         60u
+#define BACKOFF_MS_MIN 50u /* Initial backoff after a failure. It doubles each time. */
+#define BACKOFF_MS_MAX 2000u
+#define STEP_MS        250u /* Sleep in steps of this length, to notice signals. */
+#define HELD_POLL_MS   100u /* Minimum poll interval while each poll must skip held rows. */
+#define BEHIND_S       60u
 /* A healthy relay finds every committed row within this time, even if the row's transaction was
  * slow. */
 #define LATE_MS (RELAY_FULL_SCAN_MS + 1000u)
@@ -45,33 +44,6 @@ static void on_signal(int number)
 const volatile sig_atomic_t *relay_stop(void)
 {
     return &stop_requested;
-}
-
-/* ---- Cluster operations ---- */
-
-/* Caps the request timeout at @most_ms, even if --timeout is longer. The database transaction stays
- * open during a request, and PostgreSQL aborts a transaction that is idle for too long. */
-static void timeout_set(const struct cli *cli, uint32_t most_ms)
-{
-    bool shorter = cli->timeout_ms > 0 && cli->timeout_ms < most_ms;
-    kth_client_set_timeout(cli->client, shorter ? cli->timeout_ms : most_ms);
-}
-
-static enum kth_status cluster_enqueue(void *context, struct pending_job *jobs, size_t count)
-{
-    const struct cli *cli = context;
-    timeout_set(cli, RELAY_SEND_MS);
-    return enqueue_late(cli->client, jobs, count);
-}
-
-static bool cluster_answers(void *context)
-{
-    const struct cli *cli = context;
-    struct kth_member_list *list = NULL;
-    timeout_set(cli, PROBE_TIMEOUT_MS);
-    if (kth_cluster(cli->client, &list) != KTH_OK) return false;
-    kth_member_list_free(list);
-    return true;
 }
 
 /* ---- One round ---- */
@@ -124,7 +96,8 @@ static void log_round(struct relay *relay, enum kth_status status, const uint64_
         relay_log_throttled(RELAY_QUEUE_FULL, "queues=%zu first=%s", relay->held.count,
                             relay->held.queues[0]);
     }
-    bool more = status != KTH_OK || relay->held.count > 0 || relay->round.count == RELAY_ROWS_MAX;
+    bool more = counts[RELAY_RETRY] > 0 || relay->held.count > 0 || relay->round.has_more ||
+                relay->round.count == RELAY_ROWS_MAX;
     if (more) {
         log_backlog_age(relay);
         /* A round without rows does not count: it means that another relay holds the lock. */
@@ -224,7 +197,7 @@ int relay_serve(struct cli *cli, const struct relay_source *source, const struct
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
     relay.source = source;
-    relay.cluster = (struct relay_cluster){cli, cluster_enqueue, cluster_answers, os_now_ms};
+    relay.cluster = relay_cluster_of(cli, source, &stop_requested);
     relay.busy_ms = relay.logged_ms = os_now_ms();
     relay.backoff_ms = BACKOFF_MS_MIN;
     while (!stop_requested) {
@@ -287,11 +260,13 @@ int relay_status_show(const struct cli *cli, const struct relay_source *source)
         cli_message("relay: %s", err.text);
         return CLI_UNREACHABLE;
     }
+    if (found.warning != NULL) cli_message("relay: warning: %s", found.warning);
     if (cli->json) {
         output_open();
         output_number("waiting", found.waiting);
         output_number("oldest_s", found.oldest_s);
         output_number("refused", found.refused);
+        if (found.warning != NULL) output_text("warning", found.warning);
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     (void)printf("waiting  %llu\noldest   %llu s\nrefused  %llu\n",

@@ -15,6 +15,7 @@ struct relay_round {
     const struct relay_row *rows; /* Valid until settle(). */
     size_t count;                 /* 0 if the source is empty or another relay holds the lock. */
     bool has_rows;                /* The source has rows that are not held. */
+    bool has_more;                /* The window has left rows for the next round. */
     uint64_t oldest_s;            /* Age of the first row. */
     /* Number of unreadable rows that take() rejected. If this is nonzero, `count` is 0. */
     uint64_t rejected_count;
@@ -25,6 +26,7 @@ struct relay_status {
     uint64_t waiting;
     uint64_t oldest_s;
     uint64_t refused;
+    const char *warning; /* Why the numbers may be too low, or NULL. */
 };
 
 struct relay_source {
@@ -47,6 +49,8 @@ struct relay_source {
     enum kth_status (*settle)(void *context, const struct relay_outcome *outcomes,
                               struct error *err);
     enum kth_status (*status)(void *context, struct relay_status *status_out, struct error *err);
+    /* Renews the lock of the current round without blocking. NULL if the lock does not expire. */
+    void (*renew)(void *context);
 };
 
 #endif

@@ -22,18 +22,27 @@
 
 /* ---- The directory ---- */
 
+/* Returns the group with the name or the numeric id @text, or NO_GROUP. */
+static gid_t group_find(const char *text)
+{
+    const struct group *found = getgrnam(text); /* NOLINT(concurrency-mt-unsafe): one thread */
+    if (found != NULL) return found->gr_gid;
+    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0') return NO_GROUP;
+    unsigned long long id = strtoull(text, NULL, 10);
+    return id < NO_GROUP ? (gid_t)id : NO_GROUP;
+}
+
 enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, const char *group,
                                  struct error *err)
 {
-    const struct group *found = NULL;
-    if (group != NULL) found = getgrnam(group); /* NOLINT(concurrency-mt-unsafe): one thread */
-    if (group != NULL && found == NULL) {
-        return error_set(
-            err, KTH_ERR_INVALID,
-            "--group: unknown group '%s'; specify a Unix group that exists on this machine", group);
+    spool->group = group != NULL ? group_find(group) : NO_GROUP;
+    if (group != NULL && spool->group == NO_GROUP) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "--group: unknown group '%s'; specify a Unix group that exists on this "
+                         "machine, or a numeric id",
+                         group);
     }
     spool->path = path;
-    spool->group = found != NULL ? found->gr_gid : NO_GROUP;
     spool->dir_fd = -1;
     buffer_init(&spool->text, TEXT_BYTES);
     if (buffer_reserve(&spool->text, TEXT_BYTES - 1)) return KTH_OK;
@@ -54,6 +63,20 @@ void relay_spool_release(struct relay_spool *spool)
     buffer_release(&spool->text);
 }
 
+/* Sets the set-group-ID bit on the relay's own directory, so that the relay can read the files that
+ * root writes there. Ignores a failure, because the relay's own user needs no such bit. */
+static void group_inherit(int fd)
+{
+    struct stat info;
+    if (fstat(fd, &info) != 0 || info.st_uid == 0 || info.st_uid != geteuid()) return;
+    if ((info.st_mode & S_ISGID) != 0) return;
+    bool group_has_access = (info.st_mode & S_IRWXG) != 0;
+    if (info.st_gid != getegid() && (group_has_access || fchown(fd, (uid_t)-1, getegid()) != 0)) {
+        return;
+    }
+    (void)fchmod(fd, (info.st_mode & 07777) | S_ISGID);
+}
+
 /* Opens the directory @name relative to @at, creating it if allowed. Returns the descriptor, or -1
  * with errno set. */
 static int directory_open(const struct relay_spool *spool, int at, const char *name)
@@ -61,6 +84,7 @@ static int directory_open(const struct relay_spool *spool, int at, const char *n
     bool is_new = spool->may_create && mkdirat(at, name, 0700) == 0;
     int fd = openat(at, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | (is_new ? O_NOFOLLOW : 0));
     if (fd >= 0 && is_new && at != AT_FDCWD) file_owner_copy(fd, at, ".");
+    if (fd >= 0 && spool->may_create && (is_new || !spool->known)) group_inherit(fd);
     if (fd < 0 || spool->group == NO_GROUP) return fd;
     struct stat info;
     bool is_right = !is_new && fstat(fd, &info) == 0 && info.st_gid == spool->group &&
@@ -480,5 +504,6 @@ struct relay_source relay_spool_source(struct relay_spool *spool)
                                  spool_source_take,
                                  spool_source_name,
                                  spool_source_settle,
-                                 spool_source_status};
+                                 spool_source_status,
+                                 NULL};
 }

@@ -44,7 +44,7 @@ struct relay_spool {
 };
 
 /* Initializes @spool. Members of @group may write to the directory. If @group is NULL, only the
- * current user may. Returns KTH_ERR_INVALID if the group does not exist. */
+ * current user may. Returns KTH_ERR_INVALID if @group is neither a name nor a numeric id. */
 enum kth_status relay_spool_init(struct relay_spool *spool, const char *path, const char *group,
                                  struct error *err);
 void relay_spool_release(struct relay_spool *spool);

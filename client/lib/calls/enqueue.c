@@ -51,13 +51,13 @@ static size_t request_bytes(const struct pending_job *job)
            spec->args.size;
 }
 
-size_t enqueue_fits(const struct pending_job *jobs, size_t count)
+size_t enqueue_fits(const struct pending_job *jobs, size_t count, size_t bytes_max)
 {
     size_t bytes = request_bytes(&jobs[0]);
     size_t fit = 1;
     while (fit < count && fit < KTH_ENQUEUE_COUNT_MAX) {
         bytes += request_bytes(&jobs[fit]);
-        if (bytes > BULK_CALL_REQUEST_BYTES) break;
+        if (bytes > bytes_max) break;
         fit++;
     }
     return fit;

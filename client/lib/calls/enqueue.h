@@ -8,8 +8,9 @@
  * support traces stores jobs with their own ids without the traces. */
 enum kth_status enqueue_pending(struct kth_client *client, struct pending_job *jobs, size_t count);
 
-/* Returns how many of the first @count jobs fit in one request. @count must be positive. */
-size_t enqueue_fits(const struct pending_job *jobs, size_t count);
+/* Returns how many of the first @count jobs fit in one request of @bytes_max bytes. @count must be
+ * positive, and the first job always fits. */
+size_t enqueue_fits(const struct pending_job *jobs, size_t count, size_t bytes_max);
 
 /* Encodes the job template of a schedule or callback job, ignoring its scheduled time. @rules may be NULL. On failure,
  * sets the error message and returns its status. */

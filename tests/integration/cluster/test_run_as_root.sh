@@ -42,3 +42,21 @@ expect_owner nobody service/spool 'a relay that rejects a job'
 
 rejoin service/node
 expect_owner nobody service/node --rejoin
+
+# The container's relay has its own user, and an application may run as root. An earlier release has created the second spool.
+chmod 711 "$scratch"
+install "$kathikon" cli
+relay_as_nobody() {
+  quietly unless_hung setpriv --reuid nobody --regid nogroup --groups 54321 ./cli relay --exit-when-idle 1ms --spool "$@"
+}
+start_node other
+pick_port
+for directory in service/{new,spool}; do
+  relay_as_nobody "$directory"
+  quietly "$kathikon" --nodes "127.0.0.1:$port" --timeout 50ms enqueue w --spool "$directory"
+  relay_as_nobody "$directory"
+  expect_text said 'new=1 known=0 duplicate=0 refused=0'
+done
+relay_as_nobody service/new --group 54321
+[ "$(stat -c '%g %a' service/new)" = '54321 2770' ] || fail "a numeric --group has left $(ls -ldn service/new)"
+passed 'a relay delivers the jobs that root has spooled, and accepts a numeric group'

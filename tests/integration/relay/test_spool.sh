@@ -34,7 +34,7 @@ expect_text said 'run kathikon relay --spool DIR to create it'
 start_node node --listen_client "$KATHIKON_NODES"
 once
 expect_text said "event=connected spool=$spool"
-[ "$(stat -c %a "$spool")" = 700 ] || fail "the folder has the rights $(stat -c %a "$spool")"
+[[ $(stat -c %a "$spool") =~ ^2?700$ ]] || fail "the folder has the rights $(stat -c %a "$spool")"
 group=$(id -gn)
 once --group "$group"
 [ "$(stat -c '%a %G' "$spool")" = "2770 $group" ] || fail "for a group the folder has the rights $(stat -c '%a %G' "$spool")"

@@ -54,7 +54,7 @@ static uint64_t clock_now(void)
     return now_ms;
 }
 
-static const struct relay_cluster cluster = {
+static struct relay_cluster cluster = {
     .enqueue = enqueue, .answers = cluster_answers, .now_ms = clock_now};
 
 static int begin(void **state)
@@ -76,6 +76,7 @@ static int begin(void **state)
     now_ms = 1;
     call_ms = 0;
     calls = 0;
+    cluster.window = RELAY_WINDOW_MIN;
     memset(&held, 0, sizeof(held));
     return 0;
 }
@@ -178,6 +179,24 @@ TEST(asking_queue_by_queue_takes_bounded_time)
     assert_int_equal(relay_send(&cluster, &held, rows, ROWS, outcomes), KTH_ERR_TIMEOUT);
     assert_int_equal(outcomes[1].fate, RELAY_NEW);
     assert_int_equal(outcomes[5].fate, RELAY_RETRY);
+}
+
+TEST(requests_grow_on_a_fast_link_and_shrink_after_a_timeout)
+{
+    static char args[RELAY_WINDOW_MIN * 3 / 4];
+    for (size_t i = 0; i < ROWS; i++) {
+        rows[i].args = slice_of(args, sizeof(args));
+    }
+    assert_int_equal(relay_send(&cluster, &held, rows, ROWS, outcomes), KTH_OK);
+    assert_int_equal(calls, 3);
+    call_ms = RELAY_SEND_MS;
+    whole = KTH_ERR_UNKNOWN;
+    assert_int_equal(relay_send(&cluster, &held, rows, ROWS, outcomes), whole);
+    /* A round that runs out of time after a success causes no backoff. */
+    whole = KTH_OK;
+    assert_int_equal(relay_send(&cluster, &held, rows, ROWS, outcomes), KTH_OK);
+    assert_int_equal(outcomes[0].fate, RELAY_NEW);
+    assert_int_equal(outcomes[1].fate, RELAY_RETRY);
 }
 
 TEST(a_full_queue_is_held_and_other_queues_pass)

@@ -5,13 +5,13 @@
 
 static struct relay_watermark mark;
 static uint64_t now_ms; /* Also serves as the next transaction id. */
-static uint64_t open_count;
+static struct relay_transactions open;
 
 /* Looks, and finds the rows from @first to @last. Returns from where it looked. */
 static uint64_t look(uint64_t first, uint64_t last)
 {
     uint64_t from = relay_watermark_scan_start(&mark, now_ms);
-    relay_watermark_observe_transactions(&mark, now_ms, open_count);
+    relay_watermark_observe_transactions(&mark, now_ms, &open);
     relay_watermark_observe(&mark, first, last);
     return from;
 }
@@ -20,7 +20,7 @@ static int begin(void **state)
 {
     (void)state;
     now_ms = 1000;
-    open_count = 0;
+    open = (struct relay_transactions){.count = 0};
     relay_watermark_init(&mark, now_ms);
     return 0;
 }
@@ -68,16 +68,54 @@ TEST(who_committed_late_is_found_at_once_if_that_is_wanted)
 
 TEST(an_old_transaction_causes_a_full_scan_only_when_it_ends)
 {
-    open_count = 2;
+    open = (struct relay_transactions){2, {7, 8}};
     settle_at(500);
     assert_int_equal(mark.horizon, now_ms - RELAY_FULL_SCAN_MS);
     assert_int_equal(look(501, 501), 500);
     assert_int_equal(look(0, 0), 500);
-    open_count = 1;
-    relay_watermark_observe_transactions(&mark, now_ms, open_count);
+    open = (struct relay_transactions){1, {8}};
+    relay_watermark_observe_transactions(&mark, now_ms, &open);
     assert_int_equal(look(17, 502), 0);
     assert_int_equal(look(0, 0), 0);
     assert_int_equal(look(0, 0), 500);
+}
+
+/* Observes the open transactions, and returns where the resulting scan starts. */
+static uint64_t rescan_start(void)
+{
+    relay_watermark_observe_transactions(&mark, now_ms, &open);
+    return look(0, 0);
+}
+
+TEST(a_rescan_starts_where_the_oldest_ended_transaction_began)
+{
+    for (uint64_t i = 0; i < 4; i++) {
+        settle_at(100 * (i + 1));
+        open.ids[open.count++] = now_ms;
+    }
+    settle_at(500);
+    open = (struct relay_transactions){2, {open.ids[0], open.ids[2]}};
+    assert_int_equal(rescan_start(), 200);
+    open = (struct relay_transactions){1, {open.ids[1]}};
+    assert_int_equal(rescan_start(), 100);
+    assert_int_equal(rescan_start(), 500);
+}
+
+TEST(a_rescan_covers_transactions_beyond_the_remembered_ids_and_watermarks)
+{
+    settle_at(100);
+    for (; open.count < RELAY_OPEN_IDS; open.count++) {
+        open.ids[open.count] = now_ms + open.count;
+    }
+    open.count += 2;
+    settle_at(200);
+    open.count--;
+    assert_int_equal(rescan_start(), 100);
+    for (uint64_t i = 0; i < RELAY_PAST_MARKS; i++) {
+        settle_at(300 + i);
+    }
+    open.count--;
+    assert_int_equal(rescan_start(), 0);
 }
 
 /* Rows that the cluster did not take must be sent before those behind them. */
