@@ -157,6 +157,7 @@ static const char *check_list(const struct fsm *fsm, const struct slot_list *lis
 {
     struct slot_links links = job_state_links(&fsm->jobs);
     uint32_t before = SLOT_NONE;
+    uint32_t dependents = 0;
     uint64_t order = 0;
     for (uint32_t slot = list->first; slot != SLOT_NONE; slot = slot_list_next(links, slot)) {
         const struct job *job = job_at(&fsm->jobs, slot);
@@ -171,6 +172,11 @@ static const char *check_list(const struct fsm *fsm, const struct slot_list *lis
         if ((*count)++ > fsm->jobs.records.used) return "a list has a cycle";
         order = job->order;
         before = slot;
+        dependents += kind.state == KTH_JOB_SCHEDULED && job_has_dependencies(job);
+    }
+    if (kind.state == KTH_JOB_SCHEDULED &&
+        dependents != queue_side_at(&fsm->queues, kind.queue)->dependents) {
+        return "a queue's number of dependents is wrong";
     }
     return list->last == before ? NULL : "the end of a list is wrong";
 }

@@ -251,3 +251,9 @@ uint64_t job_group_reserve(const struct job *job)
     if (job->state != KTH_JOB_SCHEDULED || (job->flags & JOB_FLAG_HOLDS) != 0) return 0;
     return job_group_find(job_payload(job).options, &rules) ? JOB_GROUP_COST + rules.key.size : 0;
 }
+
+bool job_has_dependencies(const struct job *job)
+{
+    struct job_after after;
+    return job_after_find(job_payload(job).options, &after);
+}

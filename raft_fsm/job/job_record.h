@@ -216,6 +216,9 @@ static inline bool job_is_claimable(const struct job *job)
            (job->state == KTH_JOB_RETRYABLE && (job->flags & JOB_FLAG_DUE) != 0);
 }
 
+/* Returns true if @job names dependencies, even if it no longer waits for them. */
+bool job_has_dependencies(const struct job *job);
+
 /* Returns the position of a job with JOB_FLAG_WAITS among the dependents of its upstream jobs. */
 static inline uint64_t job_dependent_seq(const struct job *job)
 {

@@ -93,6 +93,7 @@ struct queue_side {
     struct slot_list in_state[KTH_JOB_STATE_COUNT];
     struct claimable claimable; /* The claimable jobs without a group. */
     uint32_t counts[KTH_JOB_STATE_COUNT];
+    uint32_t dependents;             /* The scheduled jobs that have dependencies, met or not. */
     struct queue_cursors cursors[3]; /* For the lists of the finished states. */
     struct slot_link woken;          /* Link in the list of queues to wake. See fsm_take_woken(). */
     bool is_woken;

@@ -38,3 +38,11 @@ enum kth_status validate_query_find(const struct query_find *query, const char *
 }
 
 ROW_CODEC(error_row, true)
+
+enum kth_status validate_query_dependents(const struct query_dependents *query, const char **why)
+{
+    if (query->queue.size > 0 && !text_is_queue_name(query->queue)) return reject(WHY_QUEUE, why);
+    return KTH_OK;
+}
+
+RESULT_CODEC(dependents_result, true)

@@ -7,6 +7,7 @@
 
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
+#include "raft_fsm/base/status.h"
 
 #define KTH_SEARCH_TEXT_MAX 255u /* Bytes of search text. */
 /* Bytes in an error kind, which is a normalized error message. See view/error_kind.h. */
@@ -83,5 +84,20 @@ struct error_row {
 
 void error_row_encode(struct buffer *to, const struct error_row *it);
 bool error_row_next(struct reader *from, struct error_row *row_out);
+
+/* QUERY_DEPENDENTS reports without a scan whether any scheduled job has dependencies, met or not. It
+ * works at every feature level. A node of release 0.8.0 or older returns KTH_ERR_FORMAT. */
+struct query_dependents {
+    struct slice queue; /* Empty for all of the client's queues. */
+};
+#define FIELDS_query_dependents(F) F(slice16, queue)
+
+struct dependents_result {
+    bool may_exist; /* Also true if there are too many queues to check. */
+};
+#define FIELDS_dependents_result(F) F(flag, may_exist)
+
+void dependents_result_encode(struct buffer *to, const struct dependents_result *it);
+enum kth_status dependents_result_decode(struct slice body, struct dependents_result *result_out);
 
 #endif

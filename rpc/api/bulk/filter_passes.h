@@ -19,6 +19,9 @@ bool filter_passes_start(const struct filter_body *body, uint64_t level);
 bool filter_passes_resume(const struct filter_body *body);
 bool filter_passes_next(const struct filter_body *body);
 
+/* Calls bulk_passes_skip_empty() before the first page, and points the list at the resulting pass. */
+void filter_passes_skip_empty(const struct filter_body *body, const struct call *query);
+
 /* Returns true if the filter lacks `states`, and the current pass leaves jobs to a later pass. */
 bool filter_passes_are_optional(const struct filter_body *body);
 

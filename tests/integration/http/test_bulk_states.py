@@ -12,6 +12,13 @@ class StatesTest(ApiTest):
     def start(self, verb, states, **fields):
         return self.step(verb, {"where": {"queue": self.queue, "states": states}, **fields})
 
+    def start_idle(self, verb):
+        """Starts an action whose first request changes no job, because it looks for cleanups. The action later takes one more job."""
+        self.make(after=[self.make(queue=self.queue + ".upstream")])
+        first = self.start(verb, WAITING)
+        self.assertEqual(first["done"], 0)
+        return first
+
     def finish(self, verb, first):
         """Returns the sums of `done` and `refused`."""
         steps = [first]
@@ -52,19 +59,19 @@ class StatesTest(ApiTest):
     def test_an_action_follows_the_selected_jobs_and_no_others(self):
         running, token = self.held()
         selected = self.make()
-        first = self.start("cancel", WAITING)
+        first = self.start_idle("cancel")
         self.pass_cutoff()
         self.good(post(f"/v1/jobs/{selected}/fail", {"token": self.claim()[0]["token"], "reason": "down"}))
         self.good(post("/v1/jobs/change", {"jobs": [{"id": selected, "priority": 1}]}))
         self.good(post(running + "/release", {"token": token}))
         self.make()
-        self.assertEqual(self.finish("cancel", first), (1, 0))
+        self.assertEqual(self.finish("cancel", first), (2, 0))
         self.assertEqual(self.show(selected)["state"], "cancelled")
 
     def test_an_action_undoes_no_later_retry_and_deletes_no_job_that_moves_in(self):
         for verb, moved_state in ("cancel", "cancelled"), ("delete", "available"):
             retried, moved = self.make(), self.make(queue=self.queue + ".other")
-            first = self.start(verb, WAITING)
+            first = self.start_idle(verb)
             self.pass_cutoff()
             self.good(post(f"/v1/jobs/{retried}/cancel"))
             self.good(post(f"/v1/jobs/{retried}/retry"))
@@ -99,3 +106,17 @@ class StatesTest(ApiTest):
             store(1500, queue=self.queue, schedule_in_ms=HOUR_MS)
             body = {"where": {"queue": self.queue, "state": "scheduled"}, **fields}
             self.assertEqual([self.step(verb, body)["done"] for _ in range(3)], [1000, 500, 0], verb)
+
+    def test_without_dependents_the_first_page_takes_effect(self):
+        self.make(queue=self.queue + ".other", after=[self.make(queue=self.queue + ".other")])
+        for verb in "cancel", "delete":
+            store(1500, queue=self.queue, schedule_in_ms=HOUR_MS)
+            first = self.start(verb, ["scheduled"])
+            self.assertEqual((first["done"], self.finish(verb, first)), (1000, (1500, 0)), verb)
+
+    def test_a_cancel_takes_a_delayed_job_whose_dependency_has_completed(self):
+        upstream, token = self.held()
+        job = self.make(after=[upstream.rsplit("/", 1)[1]], schedule_in_ms=HOUR_MS)
+        self.good(post(upstream + "/complete", {"token": token}))
+        self.finish("cancel", self.step("cancel", {"where": {"queue": self.queue, "state": "scheduled"}}))
+        self.assertEqual(self.show(job)["state"], "cancelled")

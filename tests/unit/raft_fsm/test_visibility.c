@@ -149,6 +149,9 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
         return true;
     case QUERY_FIND: command_encode_query_find(to, &find); return true;
     case QUERY_PREVIEW: preview_deletion(to, name); return true;
+    case QUERY_DEPENDENTS:
+        command_encode_query_dependents(to, &(struct query_dependents){.queue = name});
+        return true;
     case QUERY_HOLDER:
         command_encode_query_holder(to, &(struct query_holder){.key = name});
         return true;
@@ -217,7 +220,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 24);
+    assert_int_equal(asked, 25);
     buffer_release(&unknown);
 }
 
@@ -271,6 +274,40 @@ TEST(of_a_batch_only_members_in_queues_that_are_seen_are_listed)
     assert_true(has(ask(fx, &as), members[0].bytes, KTH_ID_BYTES));
     assert_false(has(ask(fx, &as), members[1].bytes, KTH_ID_BYTES));
     buffer_release(&options);
+}
+
+static bool has_dependents(struct fixture *fx, const char *queue, const struct limited *as)
+{
+    struct result_header header;
+    struct dependents_result result;
+    (void)ask_for_one(fx_query(fx), QUERY_DEPENDENTS, 0, slice_text(queue));
+    assert_int_equal(result_decode(ask(fx, as), &header), KTH_OK);
+    assert_int_equal(dependents_result_decode(header.body, &result), KTH_OK);
+    return result.may_exist;
+}
+
+TEST(a_scheduled_dependent_is_reported_only_for_its_own_visible_queue)
+{
+    struct fixture *fx = *state;
+    const struct limited as = seer(COMMAND_VERB_INSPECT);
+    const struct kth_id upstream = fx_id(OPEN);
+    uint8_t after[1 + KTH_ID_BYTES] = {JOB_AFTER_RUN};
+    struct job_spec spec = fx_spec(70);
+    struct buffer options;
+    memcpy(after + 1, upstream.bytes, KTH_ID_BYTES);
+    buffer_init(&options, 64);
+    job_option_put(&options, JOB_OPTION_AFTER, slice_of(after, sizeof after));
+    spec.queue = slice_text("secret");
+    spec.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&options);
+    assert_true(has_dependents(fx, "secret", NULL));
+    assert_true(has_dependents(fx, "", NULL));
+    assert_false(has_dependents(fx, "mail.in", NULL));
+    assert_false(has_dependents(fx, "", &as));
+    command_encode_cancel(fx_next(fx), &(struct command_cancel){.id = upstream});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    assert_false(has_dependents(fx, "", NULL));
 }
 
 TEST(totals_are_for_who_sees_all_queues)

@@ -56,6 +56,7 @@
     X(query_queue_history)  \
     X(query_vitals)         \
     X(query_claimers)       \
+    X(query_dependents)     \
     X(query_usage)          \
     X(level)                \
     X(room)                 \
@@ -146,6 +147,7 @@
     X(result_workers)      \
     X(result_tasks)        \
     X(result_claimers)     \
+    X(result_dependents)   \
     X(result_usage)        \
     X(result_opened)       \
     X(result_wish)         \

@@ -101,6 +101,18 @@ void example_result_claimers(struct buffer *to)
     result_end(to, begin);
 }
 
+void example_query_dependents(struct buffer *to)
+{
+    command_encode_query_dependents(to, &(struct query_dependents){.queue = slice_text("mail")});
+}
+
+void example_result_dependents(struct buffer *to)
+{
+    size_t begin = result_begin(to, QUERY_DEPENDENTS);
+    dependents_result_encode(to, &(struct dependents_result){.may_exist = true});
+    result_end(to, begin);
+}
+
 void example_query_usage(struct buffer *to)
 {
     command_encode_query_plain(to, QUERY_USAGE);
@@ -238,9 +250,11 @@ bool figures_result_read(uint16_t type, struct slice bytes)
     struct error_row error;
     struct vitals_row vitals;
     struct usage_result usage;
+    struct dependents_result dependents;
     reader_init(&body, bytes);
     if (type == QUERY_CLAIMERS) return claimers_read(&body);
     if (type == QUERY_USAGE) return usage_result_decode(bytes, &usage) == KTH_OK;
+    if (type == QUERY_DEPENDENTS) return dependents_result_decode(bytes, &dependents) == KTH_OK;
     if (type == QUERY_TASKS) return tasks_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);
     for (uint16_t left = read_u16(&body); left > 0; left--) {

@@ -144,6 +144,7 @@ static bool decode_whole(struct slice result)
     case QUERY_BACKUP: return backup_result_decode(header.body, &backup);
     case QUERY_NODE: return node_result_decode(header.body, &node);
     case QUERY_CLAIMERS:
+    case QUERY_DEPENDENTS:
     case QUERY_USAGE:
     case QUERY_ERRORS:
     case QUERY_TASKS:
