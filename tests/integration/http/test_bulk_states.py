@@ -1,5 +1,5 @@
 """Tests filters with `states`, and the scripts that filters without `states` must keep serving."""
-from api import FOREVER_MS, HOUR_MS, ApiTest, post, store
+from api import FOREVER_MS, HOUR_MS, ApiTest, get, post, store
 
 WAITING = ["scheduled", "available", "retryable"]
 
@@ -120,3 +120,34 @@ class StatesTest(ApiTest):
         self.good(post(upstream + "/complete", {"token": token}))
         self.finish("cancel", self.step("cancel", {"where": {"queue": self.queue, "state": "scheduled"}}))
         self.assertEqual(self.show(job)["state"], "cancelled")
+
+    def chain(self, **options):
+        """Returns a delayed job, its cleanup and the cleanup's dependent."""
+        root = self.make(schedule_in_ms=HOUR_MS, **options)
+        cleanup = self.make(after=[root], if_failed="run", **options)
+        return [root, cleanup, self.make(after=[cleanup], **options)]
+
+    def delete(self, **where):
+        return self.finish("delete", self.step("delete", {"where": {"queue": self.queue, **where}}))
+
+    def test_a_delete_takes_the_dependents_that_it_cancels_but_none_that_were_cancelled_before(self):
+        for states in {"state": "scheduled"}, {"states": ["scheduled"]}:
+            for batch in {}, {"batch": post("/v1/batches", {}).json["id"]}:
+                with self.subTest(**states, **batch):
+                    jobs = self.chain(**batch)
+                    earlier = self.make(after=jobs[:1], **batch)
+                    self.good(post(f"/v1/jobs/{earlier}/cancel"))  # The time of this last write becomes the cutoff.
+                    self.assertEqual(self.delete(**states, **batch), (3, 0))
+                    self.assertEqual([get(f"/v1/jobs/{job}").status for job in (*jobs, earlier)], [404, 404, 404, 200])
+
+    def test_a_delete_judges_a_dependent_by_its_time_before_the_delete(self):
+        for states in {"state": "scheduled"}, {"states": ["scheduled"]}, {"states": ["scheduled", "cancelled"]}:
+            with self.subTest(**states):
+                self.pass_cutoff()
+                jobs = self.chain()
+                self.pass_cutoff()
+                later, cancelled = self.make(after=jobs[1:2]), self.make()
+                self.good(post(f"/v1/jobs/{cancelled}/cancel"))
+                since, until = (self.show(job)["inserted_at_ms"] for job in (jobs[0], later))
+                self.assertEqual(self.delete(**states, since_ms=since, until_ms=until), (3, 0))
+                self.assertEqual([get(f"/v1/jobs/{job}").status for job in (*jobs, later, cancelled)], [404, 404, 404, 200, 200])

@@ -20,7 +20,7 @@ from workload import QUEUES, TARGET, TASK, Workload
 WAITING = ["scheduled", "available", "retryable"]
 SHORTEST = "?run_ms=0&timeout_ms=600000"
 # "undo" is a cancel followed by a retry. "state" and "members" are the HTTP filters without `states`.
-INTERFACES = {"cancel": "cli http state members python group batch", "delete": "http", "retry": "cli http python dead",
+INTERFACES = {"cancel": "cli http state members python group batch", "delete": "http state", "retry": "cli http python dead",
               "undo": "cli python", "move": "cli http group"}
 ACTIONS = [f"{verb}:{interface}" for verb, interfaces in INTERFACES.items() for interface in interfaces.split()]
 
@@ -124,6 +124,8 @@ class Round:
         if self.verb != "retry":
             yield from (("started", job) for job in self.started if job in selected and not job.is_due)
             yield from (("missed", job) for job, queue in load.listed(WAITING) if job in selected and queue != TARGET)
+        if self.verb == "delete":
+            yield from (("only cancelled", job) for job, _ in load.listed(["cancelled"]) if job in selected)
         if self.verb == "move":
             self.finish(self.running)
             load.wake(jobs[0] for jobs in load.ordered_groups)
