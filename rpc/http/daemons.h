@@ -21,7 +21,7 @@ struct http_daemon {
     uint32_t connection_count;
     bool has_resumed;  /* A connection was resumed since the daemon last ran. */
     bool has_ended;    /* An exchange ended in this run, so the next request may be waiting. */
-    bool must_suspend; /* The next run suspends the held exchanges, and holds no others. */
+    bool must_suspend; /* The next run suspends the held exchanges. */
     uint32_t held_count;
     uint32_t active_count; /* Exchanges that are neither held nor suspended. */
     struct http *http;

@@ -3,11 +3,13 @@
 #ifndef KTH_RPC_HTTP_TCP_COUNTERS_H
 #define KTH_RPC_HTTP_TCP_COUNTERS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct tcp_counters {
     uint64_t received;
-    uint64_t acked; /* Sent bytes that the peer has acknowledged. */
+    uint64_t acked;      /* Sent bytes that the peer has acknowledged. */
+    bool is_half_closed; /* The peer has closed its sending side. */
 };
 
 struct tcp_counters tcp_counters_read(int fd);

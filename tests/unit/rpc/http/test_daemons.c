@@ -237,6 +237,51 @@ TEST(held_requests_are_answered_in_order_before_and_after_their_suspension)
     }
 }
 
+/* The server has no sweeps, so no timeout can close the connection. */
+TEST(a_half_close_that_arrives_with_the_requests_ends_the_connection_after_their_responses)
+{
+    static const char *const requests[] = {COMMIT, "GET /now" HEAD "\r\n", "GET /wait" HEAD "\r\n"};
+    static const unsigned counts[] = {1, 3, 600}; /* The last pipeline needs several reads. */
+    (void)start_holding(false);
+    owner_answer_one();
+    for (unsigned round = 0; round < 9; round++) {
+        const char *request = requests[round / 3];
+        const bool waits = strstr(request, "/now") == NULL;
+        struct guest *client = guest_open();
+        guest_expect_rest();
+        for (unsigned i = 0; i < counts[round % 3]; i++) {
+            assert_int_equal(send(client->fd, request, strlen(request), MSG_MORE), strlen(request));
+        }
+        assert_int_equal(shutdown(client->fd, SHUT_WR), 0);
+        for (unsigned i = 0; i < counts[round % 3]; i++) {
+            if (waits) {
+                owner_until_waiting(1);
+                owner_answer_one();
+            }
+            expect(guest_hear(client), 200, waits ? "at last" : "now");
+        }
+        guest_hear_end(client);
+    }
+}
+
+TEST(a_sweep_takes_a_half_close_for_a_disconnect_only_if_the_request_is_old)
+{
+    struct guest *client = start_holding(false);
+    struct http_connection *connection = owner.waiting[0]->connection;
+    guest_say(client, COMMIT);
+    assert_int_equal(shutdown(client->fd, SHUT_WR), 0);
+    connection->progress_ms = uv_now(&guest_loop) - 900;
+    connections_sweep(owner.http);
+    guest_expect_rest();
+    assert_int_equal(owner.http->busy_count, 1);
+    owner_answer_one();
+    expect(guest_hear(client), 200, "at last");
+    owner_until_waiting(1);
+    connection->progress_ms = uv_now(&guest_loop) - 1000;
+    connections_sweep(owner.http);
+    owner_until_waiting(0);
+}
+
 TEST(a_head_that_needs_several_reads_is_served_beside_a_held_request)
 {
     static char head[15000];
