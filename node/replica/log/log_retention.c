@@ -24,6 +24,7 @@ void log_retention_update(struct replica *r)
         peer->lagging_since_ms = lag_since_ms(&r->lag, match, peer->lagging_since_ms);
         if (!known || peer->outgoing.transfer != 0 || match <= peer->reached_index) continue;
         peer->reached_index = match;
+        peer->stored_ms = r->now.mono_ms;
         log_retention_note_progress(r, peer);
     }
 }

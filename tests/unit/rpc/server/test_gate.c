@@ -355,7 +355,7 @@ TEST(pauses_leave_part_of_the_disk_free)
 {
     uint64_t percent = 0;
     world.bytes_per_ms = 12000;
-    add_callers(CALLERS_MAX, (struct caller){.size = 30000, .timeout_ms = 3500});
+    add_callers(CALLERS_MAX, (struct caller){.size = 60000, .timeout_ms = 3500});
     run(3000);
     for (int i = 0; i < 10; i++) {
         gate_pause(&world.gate, world.now_ms);
@@ -371,6 +371,17 @@ TEST(a_light_load_is_not_paused)
     run(3000);
     gate_pause(&world.gate, world.now_ms);
     add_callers(1, (struct caller){.size = MB});
+    run(1000);
+    assert_int_equal(seen.waits, 0);
+}
+
+TEST(large_commands_are_not_paused_while_none_waits)
+{
+    world.bytes_per_ms = 12000;
+    add_callers(2, (struct caller){.size = 300000, .timeout_ms = 3500});
+    run(3000);
+    assert_true(world.gate.heavy_bytes > 0);
+    gate_pause(&world.gate, world.now_ms);
     run(1000);
     assert_int_equal(seen.waits, 0);
 }
