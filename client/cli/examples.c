@@ -85,7 +85,7 @@ static const char *const examples[] = {
     "user set admin cluster",
     "user set mailer 'enqueue,claim:mail.*' --expires 90d",
     "user set prometheus 'monitor:*' --token-from /etc/monitor.token",
-    "user token mailer >mailer.token",
+    "user token mailer --token-to mailer.token",
     "user revoke mailer 3cf2af67",
     "user delete mailer --yes",
     "whoami --token-file mailer.token",

@@ -96,8 +96,9 @@ static void members_print(const struct kth_member_list *list, const struct membe
     (void)puts("* the node that responded");
 }
 
-static int overview_put(const struct overview *overview)
+static int overview_put(const struct cli *cli, const struct overview *overview)
 {
+    char cluster[17];
     char problem[PROBLEM_SIZE];
     output_open();
     output_array("members");
@@ -119,6 +120,8 @@ static int overview_put(const struct overview *overview)
     }
     output_array_end();
     lost_put(overview);
+    (void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, overview->cluster_id);
+    output_text("cluster", overview->cluster_id == 0 || cli->lists_rival_clusters ? NULL : cluster);
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
@@ -142,7 +145,7 @@ static int status_run(struct cli *cli)
     struct overview overview;
     int code = cli_begin(cli) ? overview_fetch(cli, &overview) : CLI_USAGE;
     if (code != CLI_OK) return code;
-    code = cli->json ? overview_put(&overview) : overview_print(&overview);
+    code = cli->json ? overview_put(cli, &overview) : overview_print(&overview);
     overview_release(&overview);
     return code;
 }

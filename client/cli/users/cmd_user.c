@@ -1,7 +1,7 @@
 /* cmd_user.c - `kathikon user` and `kathikon token`: manages users and their access tokens.
  *
- * The CLI generates each access token and prints it once, with nothing else on stdout. The cluster
- * receives only the token's hash. */
+ * The CLI generates each access token and prints it once, with nothing else on stdout, or writes it
+ * to the file of --token-to. The cluster receives only the token's hash. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -14,6 +14,7 @@
 #include "client/cli/token_file.h"
 #include "client/cli/users/permissions.h"
 #include "client/cli/users/revocation_check.h"
+#include "client/cli/users/token_output.h"
 #include "client/cli/users/user_pages.h"
 #include "client/lib/core/credential.h"
 #include "raft_fsm/base/assert.h"
@@ -31,10 +32,13 @@
 
 static uint64_t expires_ms;
 static const char *token_from;
+static const char *token_to;
 
 #define TOKEN_FLAGS                                                                     \
     {"expires", "DURATION", "expire the access token after this duration, such as 30d", \
      .ms = {INTO(expires_ms), EXPIRES_MS_MIN, EXPIRES_MS_MAX}},                         \
+        {"token-to", "FILE", "write a new access token to this file instead of stdout", \
+         .text = &token_to},                                                            \
     {                                                                                   \
         "token-from", "FILE", "use the access token in this file (- for stdin)",        \
             .text = &token_from                                                         \
@@ -42,7 +46,7 @@ static const char *token_from;
 
 struct given_token {
     char text[KTH_TOKEN_SIZE]; /* Empty if there is no token. */
-    bool generated; /* This process generated the access token, so it must print the token. */
+    bool generated; /* This process generated the access token, so it must output the token. */
     uint64_t expires_at_ms;
 };
 
@@ -82,7 +86,7 @@ static bool token_generate(struct given_token *token)
 static bool token_begin(struct cli *cli, struct given_token *token)
 {
     *token = (struct given_token){.generated = false};
-    if (!cli_read(cli)) return false;
+    if (!cli_read(cli) || !cli_excludes(cli, "token-from", "token-to")) return false;
     if (expires_ms != 0) token->expires_at_ms = os_wall_ms() + expires_ms;
     return token_from == NULL || token_read_file(token_from, token);
 }
@@ -96,17 +100,23 @@ static int report(const struct cli *cli, const char *name, const char *done,
     if (secret_hash(slice_text(token->text), hash)) {
         (void)snprintf(id, sizeof(id), "%08" PRIx32, user_token_id(hash));
     }
-    if (token->generated) token_file_restrict_stdout();
+    bool prints_token = token->generated && token_to == NULL;
+    if (prints_token) token_file_restrict_stdout();
     if (cli->json) {
         output_open();
         output_text("name", name);
         output_text("outcome", done);
         output_text("token_id", id[0] == '\0' ? NULL : id);
-        output_text("token", token->generated ? token->text : NULL);
+        output_text("token", prints_token ? token->text : NULL);
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     cli_message("user '%s': %s%s%s", name, done, id[0] == '\0' ? "" : ", token id ", id);
-    if (!token->generated) return CLI_OK;
+    if (token_to != NULL && !token->generated) {
+        cli_message("no access token was created, so '%.300s' was not written; to create one, use "
+                    "kathikon user token",
+                    token_to);
+    }
+    if (!prints_token) return CLI_OK;
     cli_message("store the new access token (on standard output) now; it cannot be shown again");
     (void)puts(token->text);
     return CLI_OK;
@@ -146,7 +156,11 @@ static int change(struct cli *cli, const char *name, const char *rights,
         wanted.token = token->text;
         wanted.expires_at_ms = token->expires_at_ms;
     }
+    struct token_output output;
+    bool writes_file = token->generated && token_to != NULL;
+    if (writes_file && !token_output_prepare(&output, token_to, token->text)) return CLI_REFUSED;
     enum kth_status status = kth_user_set(cli->client, name, &wanted, &outcome);
+    if (writes_file && status != KTH_OK) token_output_discard(&output);
     if (status == KTH_ERR_UNKNOWN && token->generated) {
         int code = users_failed(cli, cli->command->name, status);
         cli_message("the change may have succeeded, but its new access token cannot be shown; run "
@@ -156,6 +170,7 @@ static int change(struct cli *cli, const char *name, const char *rights,
         return code;
     }
     if (status != KTH_OK) return users_failed(cli, cli->command->name, status);
+    if (writes_file && !token_output_commit(&output)) return CLI_REFUSED;
     /* The anonymous user always exists, even before it has a stored record. */
     bool first = outcome == KTH_USER_CREATED && strcmp(name, USERS_ANONYMOUS) == 0;
     return report(cli, name, words[first ? KTH_USER_CHANGED : outcome], token);
@@ -258,8 +273,8 @@ static int set_run(struct cli *cli)
     char rights[RIGHTS_SIZE];
     struct given_token token;
     if (!token_begin(cli, &token) || !cli_excludes(cli, "no-token", "token-from") ||
-        !cli_excludes(cli, "no-token", "expires") || !permissions_parse(cli, rights) ||
-        !cli_connect(cli)) {
+        !cli_excludes(cli, "no-token", "expires") || !cli_excludes(cli, "no-token", "token-to") ||
+        !permissions_parse(cli, rights) || !cli_connect(cli)) {
         return CLI_USAGE;
     }
     int code = set_user(cli, rights, &token);

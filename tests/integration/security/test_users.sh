@@ -166,6 +166,31 @@ id=$(row '.users[] | select(.name == "ci").tokens[0].id' | tr -d '"')
 [ "$(row '[.users[].name]')" = '["admin","anonymous","mailer"]' ] || fail "there are others: $(row .)"
 passed 'tokens come from a store, are exchanged, and go'
 
+# ---- --token-to ----
+mkdir "$scratch/to"
+to=$scratch/to/token
+printed=$("$kathikon" --json user set app enqueue:a --token-to "$to") || fail 'user set --token-to failed'
+[[ $(jq .token <<<"$printed") == null && $(stat -c %a "$to") == 600 ]] || fail 'the access token is not private'
+written=$(<"$to")
+refused 0 'was not written' user set app enqueue:a --token-to "$to"
+refused 3 'no user has that name' user token nobody --token-to "$to"
+refused 1 'cannot write' user token app --token-to "$scratch/missing/token"
+refused 1 'not a regular file' user token app --token-to "$scratch/to"
+refused 2 'cannot be used together' user token app --token-to "$to" --token-from "$to"
+refused 2 'cannot be used together' user set app enqueue:a --token-to "$to" --no-token
+[[ $(<"$to") == "$written" && $(ls "$scratch/to") == token ]] || fail 'a command without a new token changed a file'
+[ "$(row '.users[] | select(.name == "app").tokens | length')" = 1 ] || fail 'a token was created but not stored'
+chmod 640 "$to"
+ln -s token "$to.link"
+ln "$to" "$to.old"
+[ -z "$("$kathikon" user token app --token-to "$to.link")" ] || fail 'the access token was printed'
+[[ $(<"$to") != "$written" && $(<"$to.old") == "$written" ]] || fail 'the file was not replaced by a rename'
+[[ -L $to.link && $(stat -c %a "$to") == 640 ]] || fail 'the link or the permissions have changed'
+quietly "$kathikon" --token-file "$to" whoami
+quietly "$kathikon" user delete app --yes
+rm -r "$scratch/to"
+passed '--token-to replaces a file only with a new, valid access token'
+
 # ---- What is mistyped ----
 refused 2 'did you mean claim?' user set x clam:a
 refused 2 "did you mean 'user set'?" user sett x
