@@ -289,6 +289,18 @@ static enum kth_status option_next(int argc, char *const *argv, int *at, struct 
     return KTH_OK;
 }
 
+static enum kth_status rejoin_cluster_apply(struct config *config, const char *id,
+                                            struct error *err)
+{
+    bool is_id = id != NULL && strlen(id) == 16 && strspn(id, "0123456789abcdef") == 16;
+    if (config->mode < CONFIG_REJOIN) config->mode = CONFIG_REJOIN;
+    config->rejoin_cluster = is_id ? strtoull(id, NULL, 16) : 0;
+    if (config->rejoin_cluster != 0) return KTH_OK;
+    return error_set(err, KTH_ERR_MISUSE,
+                     "--rejoin-cluster needs the recovered cluster's id: the 16 hex digits of "
+                     "\"cluster\" in kathikon --json cluster status");
+}
+
 /* Handles the options that take a value but are not settings. Returns false for any other
  * option. */
 static bool special_apply(struct config *config, const struct option *option, struct error *err,
@@ -336,6 +348,9 @@ static enum kth_status option_apply(struct config *config, const struct option *
     if (option_is(option, "json")) {
         config->json = true;
         return KTH_OK;
+    }
+    if (option_is(option, "rejoin-cluster")) {
+        return rejoin_cluster_apply(config, option->value, err);
     }
     if (special_apply(config, option, err, &status)) return status;
     const struct config_key *key = key_find(option->name, option->name_size);
@@ -436,6 +451,8 @@ void config_help(FILE *to)
         "                   directory, then exit\n"
         "  --rejoin         move this node's data aside, then exit. On its next start, the node\n"
         "                   is rebuilt from the other nodes\n"
+        "  --rejoin-cluster CLUSTER\n"
+        "                   like --rejoin, but keep data that already belongs to CLUSTER\n"
         "  --force-new-cluster CLUSTER\n"
         "                   recover from the permanent loss of a majority: make this node a new\n"
         "                   single-node cluster on its next start. This can lose jobs\n"

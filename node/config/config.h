@@ -86,6 +86,7 @@ struct config {
     char file[CONFIG_PATH_MAX]; /* The configuration file, or "". */
     char path[CONFIG_PATH_MAX]; /* The argument of --restore or --verify. */
     char force_cluster[32];     /* The argument of --force-new-cluster. */
+    uint64_t rejoin_cluster;    /* The argument of --rejoin-cluster, or 0. */
     bool json;                  /* --json was given. */
     char data[CONFIG_PATH_MAX];
     uint64_t node_id;

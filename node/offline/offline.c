@@ -25,6 +25,16 @@ void offline_time_text(uint64_t wall_ms, char text[LOG_TIME_SIZE])
     memcpy(text + strcspn(text, "."), "Z", 2); /* Drop the milliseconds. */
 }
 
+/* A verification or a restore loads the whole state, often next to a running node. If memory runs
+ * out, the kernel must kill this process instead of that node. */
+static void become_oom_victim(void)
+{
+    FILE *score = fopen("/proc/self/oom_score_adj", "we");
+    if (score == NULL) return;
+    (void)fputs("1000", score);
+    (void)fclose(score);
+}
+
 /* ---- Restore ---- */
 
 static enum kth_status restore(const struct config *config, struct disk *disk,
@@ -58,6 +68,7 @@ enum node_exit offline_restore(const struct config *config)
     struct error err;
     struct restored restored = {0};
     char when[LOG_TIME_SIZE] = "";
+    become_oom_victim();
     enum kth_status status = offline_disk_open(&dir, config->data, false, &err);
     if (status != KTH_OK) return fail("cannot restore", &err);
     status = stale_marker_remove(disk_uv_disk(dir.disk), &err);
@@ -80,9 +91,12 @@ enum node_exit offline_restore(const struct config *config)
         return NODE_EXIT_OK;
     }
     offline_time_text(restored.wall_ms, when);
-    (void)printf("restored  state of %s, entry %llu, digest %016llx\n"
-                 "next      restore the same backup on the other members, then start all nodes\n",
-                 when, LL(restored.index), LL(restored.digest));
+    (void)printf("restored  state of %s, entry %llu, digest %016llx\nmembers  ", when,
+                 LL(restored.index), LL(restored.digest));
+    for (uint32_t i = 0; i < config->members.count; i++) {
+        (void)printf(" %llu=%s", LL(config->members.at[i].id), config->members.at[i].address);
+    }
+    (void)puts("\nnext      restore the same backup on the other members, then start all nodes");
     return NODE_EXIT_OK;
 }
 
@@ -121,6 +135,13 @@ static void print_data_dir(const struct verified *found)
         (void)printf("log       entries %llu to %llu\n", LL(found->first_index),
                      LL(found->last_index));
     }
+    /* kathikon-setup reads the next two lines. */
+    (void)fputs("members  ", stdout);
+    for (uint32_t i = 0; i < found->members.count; i++) {
+        (void)printf(" %llu=%s", LL(found->members.at[i].id), found->members.at[i].address);
+    }
+    (void)putchar('\n');
+    if (found->is_open_with_users) (void)puts("users     exist, but anonymous has full access");
     print_state(found);
 }
 
@@ -156,16 +177,6 @@ static enum kth_status verify_backup_at(const char *path, struct verified *found
     status = verify_backup(&options, &file.disk, DISK_SINGLE_NAME, found, err);
     disk_single_close(&file);
     return status;
-}
-
-/* A verification loads the whole state, often next to a running node. If memory runs out, the kernel
- * must kill this process instead of that node. */
-static void become_oom_victim(void)
-{
-    FILE *score = fopen("/proc/self/oom_score_adj", "we");
-    if (score == NULL) return;
-    (void)fputs("1000", score);
-    (void)fclose(score);
 }
 
 enum node_exit offline_verify(const char *path)

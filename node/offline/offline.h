@@ -25,7 +25,7 @@ enum kth_status offline_verify_dir(struct offline_disk *dir, struct verified *fo
                                    struct error *err);
 
 /* Moves the node's data aside. On its next start, the node rejoins the cluster and is rebuilt from
- * the other nodes. */
+ * the other nodes. Changes nothing if the data belongs to config->rejoin_cluster or a successor. */
 enum node_exit rescue_rejoin(const struct config *config);
 
 /* Turns the node into a new single-node cluster that keeps the contents of the node's log. As a

@@ -143,15 +143,34 @@ static enum kth_status quarantine(struct disk *disk, const struct config *config
     return quarantine_data_dir(disk, config->node_id, random_nonzero(), files_out, err);
 }
 
+/* Returns the id of the directory's cluster if that is @cluster_id or has replaced it. Otherwise,
+ * and if @cluster_id is 0, returns 0. */
+static uint64_t rejoined_cluster(struct disk *disk, uint64_t cluster_id)
+{
+    struct identity identity;
+    struct error ignored;
+    if (identity_read(disk, &identity, &ignored) != KTH_OK) return 0;
+    uint64_t own_id = identity.cluster_id;
+    return own_id == cluster_id || cluster_id_has_replaced(own_id, cluster_id) ? own_id : 0;
+}
+
 enum node_exit rescue_rejoin(const struct config *config)
 {
     struct offline_disk dir;
     struct error err;
     uint32_t files = 0;
     if (offline_disk_open(&dir, config->data, false, &err) != KTH_OK) return fail(&err);
-    enum kth_status status = quarantine(disk_uv_disk(dir.disk), config, &files, &err);
+    struct disk *disk = disk_uv_disk(dir.disk);
+    uint64_t kept_id = rejoined_cluster(disk, config->rejoin_cluster);
+    enum kth_status status = kept_id != 0 ? KTH_OK : quarantine(disk, config, &files, &err);
     offline_disk_close(&dir);
     if (status != KTH_OK) return fail(&err);
+    if (kept_id != 0) {
+        (void)printf("Nothing was changed, because node %" PRIu64
+                     " already belongs to cluster %016" PRIx64 ". Start the node now.\n",
+                     config->node_id, kept_id);
+        return NODE_EXIT_OK;
+    }
     (void)printf("Moved %u files to %s/" QUARANTINE_PREFIX "*.\n"
                  "Keep them until this node is rebuilt and you are sure that the cluster has "
                  "every job that they contain.\n"

@@ -9,6 +9,7 @@
 #ifndef KTH_NODE_REPLICA_STARTUP_VERIFY_H
 #define KTH_NODE_REPLICA_STARTUP_VERIFY_H
 
+#include "node/replica/cluster/members.h"
 #include "node/replica/replica.h"
 
 struct verified {
@@ -23,6 +24,9 @@ struct verified {
     uint64_t digest;      /* Digest of the state after the last entry. */
     uint64_t wall_ms;     /* The leader's wall time at the last entry. */
     uint64_t state_bytes;
+    struct members members; /* The newest configuration. Empty for a backup. */
+    /* Users were created, but `anonymous` still has full access. False for a backup. */
+    bool is_open_with_users;
 };
 
 /* Verifies the data directory on @disk without changing it. Pass the same @options as for startup;

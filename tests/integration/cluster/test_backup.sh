@@ -125,6 +125,7 @@ expect_text "$scratch/out" "such as store:bucket/kathikon, not 'bucket/path'"
 cluster_make fresh 3
 for node in 1 2 3; do
   "$kathikond" --config "$scratch/fresh/$node.conf" --restore "$scratch/backup" >"$scratch/out" || fail "restore on $node"
+  expect_text "$scratch/out" "members   $(sed -n 's/^members *= *//p' "$scratch/fresh/1.conf" | xargs)"
 done
 "$kathikond" --config "$scratch/fresh/1.conf" --restore "$scratch/backup" >"$scratch/out" 2>&1 && fail 'restored over data'
 expect_text "$scratch/out" 'not empty'

@@ -185,3 +185,22 @@ within 20 "$kathikon" --nodes "$new" cluster add 1 "$(sed -n 's/^members = 1=\([
   fail "cluster add: $(cat "$scratch/out")"
 "$kathikon" --nodes "$first" show "$(head -n 1 "$scratch/after")" >/dev/null || fail 'the old node does not serve the new cluster'
 passed 'an old node comes home with --rejoin and cluster add'
+
+recovered=$("$kathikon" --nodes "$new" --json cluster status | jq -r .cluster)
+rejoin_cluster() { "$kathikond" --config "$scratch/r/$1.conf" --rejoin-cluster "$2" >"$scratch/out" 2>&1; }
+stop_node r/1
+cp "$scratch/r/1/identity" "$scratch/identity"
+for bad in '' null 0000000000000000 "${recovered}0"; do
+  rejoin_cluster 1 "$bad"
+  [ $? -eq 64 ] || fail "--rejoin-cluster accepted '$bad'"
+done
+for known in "$recovered" "$id"; do
+  rejoin_cluster 1 "$known" || fail "$(cat "$scratch/out")"
+  expect_text "$scratch/out" "already belongs to cluster $recovered"
+done
+cmp "$scratch/r/1/identity" "$scratch/identity" || fail 'a node that had rejoined was emptied'
+start_node r/1
+stop_node r/2
+rejoin_cluster 2 "$recovered" || fail "$(cat "$scratch/out")"
+[ -e "$scratch/r/2/aside-identity" ] || fail 'an old node was not emptied'
+passed '--rejoin-cluster empties only a node that has not rejoined'
