@@ -129,3 +129,22 @@ expect_barred 123 renew regions
 rm regions/started
 expect_barred '' renew regions
 passed 'a cluster with standbys that has responded cannot bootstrap again until it is reset'
+
+printf '# A comment\r\n Grace: 4s ; another\r\nlisten_http =\nelection_timeout=500' >moved/settings.conf
+printf '%s\n' 'election_timeout = 4000' 'data = /mnt/node' >moved/settings-3.conf
+works add moved q4
+own() { tar -xOf "moved/node-$1.tar" kathikond.conf | grep -E '^(grace|listen_http|election_timeout)' | xargs; }
+for id in 1 2 3 4; do
+  [ "$(own $id)" = "grace = 4s listen_http = election_timeout = $((id == 3 ? 4000 : 500))" ] || fail "node $id has $(own $id)"
+done
+tar -xOf moved/node-3.tar backup.conf | matches -x KATHIKON_TOKEN_FILE=/mnt/node/pass || fail 'the backup reads another directory'
+while IFS='|' read -r text message; do
+  printf %b "$text" >moved/settings.conf
+  rejects "$message" add moved q5
+done <<'CASES'
+grace|expected 'key = value'
+members = 1=a:1|chooses that setting
+bootstrap = yes|chooses that setting
+grace = 1s\nGRACE = 2s|sets grace twice
+CASES
+passed "every archive has the operator's settings"
