@@ -345,7 +345,7 @@ passed 'a backup is restored into a new installation that has five nodes and new
 
 lose_volume kathikon-2
 lose_volume kathikon-4
-sed -E 's/^kubectl delete (pvc|pod) (data-)?kathikon-2/& \2kathikon-4/' "$runbooks" >two-lost.md
+sed -E 's/^  kubectl delete (pvc|pod) (data-)?kathikon-2/& \2kathikon-4/' "$runbooks" >two-lost.md
 under_load two-lost.md 'Replace a lost volume'
 expect_cluster 5
 passed 'an initial member and an added member rebuild themselves at the same time'
@@ -374,7 +374,7 @@ within 120 is_scheduled kathikon-3 || fail 'kathikon-3 does not get its machine 
 passed 'a pod gets its machine back from a pod with a new volume'
 
 sed 's/kathikon-0/kathikon-3/; s/^for node in 2 3/for node in 1 2 3 5/
-  /^kubectl delete pvc/d; s/^recover rejoin .*/& kathikon-0 kathikon-4/' "$runbooks" >three-empty.md
+  /do kubectl delete pvc/d; s/\[2, 3\]/[1, 2, 3, 5]/' "$runbooks" >three-empty.md
 follow three-empty.md 'Lost majority'
 expect_cluster 5
 passed 'the jobs are recovered from the fourth pod after the first three have formed an empty cluster'

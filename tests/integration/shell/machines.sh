@@ -48,14 +48,18 @@ machine() { # machine DIRECTORY: creates a simulated machine.
   cp deploy/config/single.conf "$1/etc/kathikon/kathikond.conf"
 }
 
-# follow DRIVER ADDRESS...: runs the driver on a workstation that reaches one new machine at each address.
+# follow DRIVER ADDRESS...: runs the driver on a workstation that reaches one new machine at each address. $KTH_DOCS
+# selects other pages. $follow_seconds is the deadline, and with 0 the driver can read the terminal.
 follow() {
   local desk=$scratch/desk host spaces=(--mount --net --pid --fork --kill-child)
+  local deadline=(timeout $((${follow_seconds:-300} * factor)))
+  [ "${follow_seconds:-}" != 0 ] || deadline=()
+  rm -rf "$desk"
   machine "$desk"
   for host in "${@:2}"; do machine "$desk/machines/$host"; done
-  cp -r docs "$desk/root/pages"
+  cp -r "${KTH_DOCS:-docs}" "$desk/root/pages"
   touch "$desk/root"/{kathikond,kathikon}_0_all.deb
   [ "$(id -u)" -eq 0 ] || spaces+=(--user --map-root-user)
-  timeout $((300 * factor)) unshare "${spaces[@]}" "$0" mounted "$desk" "$bin" "$1" ||
+  "${deadline[@]}" unshare "${spaces[@]}" "$0" mounted "$desk" "$bin" "$1" ||
     fail "$(tail -n 5 "$desk/var/log/desk.log") $(tail -qn 2 "$desk"/machines/*/var/log/kathikond.log)"
 }
