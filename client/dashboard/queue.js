@@ -61,7 +61,8 @@ function read(setting, text) {
 function burst_warning(before, {rate_count, rate_period_ms}) {
   const is_lower = rate_count * before.rate_period_ms < before.rate_count * rate_period_ms;
   if (!is_lower || rate_count <= Math.max(1, before.rate_left)) return "";
-  return ` The lower rate refilled the token bucket, so a burst of ${many(rate_count, "job")} can start now. To avoid bursts, allow one job per period.`;
+  return ` The lower rate refilled the token bucket, so a burst of ${many(rate_count, "job")} can start now. ` +
+    "To limit bursts, divide the count and the period by the same number.";
 }
 
 function change(queue) {

@@ -32,7 +32,7 @@ type Batch struct {
 type memberKeys struct {
 	batchID string
 	count   atomic.Int64
-	members int64        // the size of the batch when this call found it
+	members *int         // the size of the batch when this call found it, or nil with a recorder
 	skipped atomic.Int64 // jobs that were not sent, because the batch was closed
 	given   sync.Map     // maps a member's random id to the key that replaced it
 }
@@ -109,9 +109,13 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 	body.Member, body.Token = c.membership(ctx, batch.Outer)
 	response := struct {
 		*Batch
-		Need int64
+		Need    int64
+		Members *int
 	}{Batch: made}
 	err := c.call(ctx, request{method: http.MethodPost, path: "/v1/batches", body: body, key: batch.Key, lease: c.leaseHeader(ctx)}, &response)
+	if response.Members != nil {
+		made.Members = *response.Members
+	}
 	if err != nil || batch.Key == "" {
 		return made, err
 	}
@@ -119,7 +123,7 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 		return made, &Error{Kind: ErrConflict, Type: "cancelled",
 			Detail: fmt.Sprintf("batch %s with the key %q was cancelled; use another key to start again", made.ID, batch.Key)}
 	}
-	made.keys, made.isFilled = &memberKeys{batchID: made.ID, members: int64(made.Members)}, made.State != "open"
+	made.keys, made.isFilled = &memberKeys{batchID: made.ID, members: response.Members}, made.State != "open"
 	return made, nil
 }
 
@@ -210,10 +214,10 @@ func (b *Batch) withKey(job NewJob) NewJob {
 // skip counts a job that is not sent to the closed batch, and warns about the first job beyond its
 // members.
 func (b *Batch) skip(job encodedJob) {
-	if b.keys.skipped.Add(1) == b.keys.members+1 {
+	if b.keys.members != nil && b.keys.skipped.Add(1) == int64(*b.keys.members)+1 {
 		b.client.log.Warn("kathikon: the batch was closed with fewer members, so this job and any later jobs may be missing. "+
 			"Unless they were duplicates, enqueue the extra jobs in a batch with another key",
-			"batch", b.keys.batchID, "members", b.keys.members, "job", job.ID, "task", job.Task)
+			"batch", b.keys.batchID, "members", *b.keys.members, "job", job.ID, "task", job.Task)
 	}
 }
 

@@ -178,6 +178,20 @@ defmodule InsertTest do
     end
   end
 
+  test "a closed batch warns about the jobs of a nested batch that it never had" do
+    fill_twice = fn ->
+      insert = &Kathikon.insert(MyWorker, %{}, queue: :short, batch: &1)
+      {:ok, _} = Kathikon.batch([key: "flat"], insert)
+      {:ok, _} = Kathikon.batch([key: "flat"], &[insert.(&1), Kathikon.batch([outer: &1], insert)])
+    end
+
+    Logs.subscribe()
+    fill_twice.()
+    {:messages, messages} = Process.info(self(), :messages)
+    assert [_] = for({:log, line} <- messages, line =~ "closed with only 0 members", do: line)
+    assert [_] = Kathikon.Testing.recorded(fill_twice)
+  end
+
   test "a duplicate in a batch is a warning, or an error on request" do
     job = fn -> Job.build(MyWorker, %{}, queue: :held, unique: "held") end
     {:ok, %{id: holder}} = Kathikon.insert(job.())

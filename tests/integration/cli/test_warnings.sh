@@ -34,7 +34,7 @@ warns '' queues set rate --rate 9/1d
 warns '' queues set rate --rate 3/1d # The bucket was full.
 for _ in 1 2; do debounce rate >out && discard rate; done
 warns '' queues set rate --rate 3/1d
-warns 'a burst of 2 jobs can start now; to avoid bursts, use --rate 1/43200000ms' queues set rate --rate 2/1d
+warns 'a burst of 2 jobs can start now; to limit bursts, divide the count and the period' queues set rate --rate 2/1d
 warns '' queues set rate --rate 9/1d
 warns '' queues set rate --rate none
 passed 'queues set warns if a lower rate adds tokens'

@@ -3,7 +3,7 @@ defmodule Kathikon.Batch do
   # Opens, fills and closes batches. While a batch is being filled, this struct is bound in the
   # context, where inserts find it by the batch's id.
   require Logger
-  alias Kathikon.{Client, Context, Error, Job, Options, Routing, Transport}
+  alias Kathikon.{Client, Context, Error, Job, Options, Recorder, Routing, Transport}
 
   # - positions: an ETS table that counts the members that get their key from the batch, and maps
   #   their random ids to their new ids; nil if the batch has no key
@@ -65,9 +65,11 @@ defmodule Kathikon.Batch do
     end
   end
 
+  # Returns the size of a nested batch, which the earlier attempt may never have opened. The recorder knows no sizes.
   defp members(client, id) do
-    case Transport.call(client, "GET", "/v1/batches/#{id}") do
+    case Recorder.current() || Transport.call(client, "GET", "/v1/batches/#{id}") do
       {:ok, %{"members" => members}} -> members
+      {:error, %{reason: :not_found}} -> 0
       _ -> nil
     end
   end

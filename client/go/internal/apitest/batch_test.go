@@ -124,6 +124,18 @@ func testExtraMembers(t *testing.T, _ *kathikon.Client) {
 	expect(t, "true false", log.has("members 2 job "+third.ID), log.has(fourth.ID))
 }
 
+func TestARepeatedBatchDoesNotWarnInTheRecorder(t *testing.T) {
+	log := &lines{}
+	client := clientOf(t, kathikon.Config{URL: "http://recorded", HTTP: &kathikontest.Recorder{}, Log: log})
+	for i := 0; i < 2; i++ {
+		must(client.Batch(soon(t), kathikon.NewBatch{Key: "repeated"}, func(batch *kathikon.Batch) error {
+			_, err := batch.Enqueue(soon(t), kathikon.NewTask[int, any]("member", kathikon.Options{}).Job(1))
+			return err
+		}))
+	}
+	expect(t, "false", log.has("was closed"))
+}
+
 func testDuplicateMembers(t *testing.T, _ *kathikon.Client) {
 	ctx, log := soon(t), &lines{}
 	client := clientOf(t, kathikon.Config{URL: nodeURL, Log: log})
