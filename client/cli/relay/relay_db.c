@@ -415,7 +415,7 @@ enum kth_status relay_db_peek(struct relay_db *db, struct relay_scan *scan, stru
 }
 
 /* The result columns of the query in select_put(). */
-enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE, CALLED, HAS_NEXT };
+enum { SEQ, ID, WORKER, ARGS, QUEUE, PRIORITY, RUN_AT, OPTIONS, AGE, CALLED };
 
 /* Builds the statements that open a transaction and select the next rows to relay.
  *
@@ -435,9 +435,8 @@ static void select_put(const struct relay_db *db, const struct relay_scan *scan,
         "SELECT seq, id, worker, args, queue, priority, CASE WHEN run_at IS NULL THEN '' "
         "WHEN isfinite(run_at) THEN "
         "(extract(epoch FROM date_trunc('milliseconds', run_at)) * 1000)::bigint::text "
-        "ELSE run_at::text END, options, " AGE_S ", " CALLED_MS ", has_next FROM "
-        "(SELECT *, lead(1) OVER (ORDER BY seq) AS has_next, "
-        "row_number() OVER (ORDER BY seq) AS place, sum(128 + octet_length(worker) + "
+        "ELSE run_at::text END, options, " AGE_S ", " CALLED_MS " FROM "
+        "(SELECT *, row_number() OVER (ORDER BY seq) AS place, sum(128 + octet_length(worker) + "
         "octet_length(args) + octet_length(queue) + coalesce(octet_length(options::text), 0)) "
         "OVER (ORDER BY seq) AS bytes FROM (SELECT * FROM %s WHERE "
         "(SELECT pg_try_advisory_xact_lock(%d, '%s'::regclass::oid::int)) AND ",
@@ -476,7 +475,14 @@ enum kth_status relay_db_take(struct relay_db *db, const struct relay_scan *scan
     uint64_t began_ms = os_now_ms();
     enum kth_status status = run(db, &db->taken, err);
     db->count = status == KTH_OK ? (size_t)db->pq->PQntuples(db->taken) : 0;
-    db->has_more = db->count > 0 && number_at(db, db->taken, (int)db->count - 1, HAS_NEXT) == 1;
+    size_t bytes = 0; /* Counted as in select_put(). */
+    for (size_t i = 0; i < db->count; i++) {
+        struct relay_row *row = &db->rows[i];
+        row_read(db, (int)i, row);
+        bytes +=
+            128 + strlen(row->worker) + row->args.size + strlen(row->queue) + row->options.size;
+    }
+    db->has_more = bytes > db->window / 2;
     db->renew_ms = began_ms + LOCK_STEP_MS;
     if (status != KTH_OK || db->count > 0) {
         enum relay_transfer transfer = db->has_more ? RELAY_TRANSFER_FULL : RELAY_TRANSFER_SHORT;
@@ -485,9 +491,6 @@ enum kth_status relay_db_take(struct relay_db *db, const struct relay_scan *scan
         db->window = relay_window_next(db->window, transfer, db->read_ms);
     }
     if (status != KTH_OK) return status;
-    for (size_t i = 0; i < db->count; i++) {
-        row_read(db, (int)i, &db->rows[i]);
-    }
     db->oldest_s = db->count > 0 ? number_at(db, db->taken, 0, AGE) : 0;
     return KTH_OK;
 }

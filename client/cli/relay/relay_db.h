@@ -34,7 +34,7 @@ struct relay_db {
     uint64_t read_ms;     /* How long the last attempt to read rows took. */
     uint64_t renew_ms;    /* When the lock may be renewed next. */
     uint64_t evict_ms;    /* When to look for a hung holder of the lock next. */
-    bool has_more;        /* The window has left rows for the next round. */
+    bool has_more;        /* The window may have left rows for the next round. */
     PGresult *taken;      /* Owns the strings in `rows`. */
     struct relay_row rows[RELAY_ROWS_MAX];
     size_t count;

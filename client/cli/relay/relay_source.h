@@ -15,7 +15,7 @@ struct relay_round {
     const struct relay_row *rows; /* Valid until settle(). */
     size_t count;                 /* 0 if the source is empty or another relay holds the lock. */
     bool has_rows;                /* The source has rows that are not held. */
-    bool has_more;                /* The window has left rows for the next round. */
+    bool has_more;                /* The window may have left rows for the next round. */
     uint64_t oldest_s;            /* Age of the first row. */
     /* Number of unreadable rows that take() rejected. If this is nonzero, `count` is 0. */
     uint64_t rejected_count;
