@@ -311,8 +311,9 @@ static void on_connection_error(struct call_engine *calls, const struct wire_err
                    CALL_CONNECTION_REJECTED, error->text, kth_status_text(error->status));
     call_engine_disconnect(calls, now_ms, true);
     /* This node has applied a change of access, so it knows the new access token. Others may lag. */
-    if (!greeting && error->status == KTH_ERR_REFUSED)
+    if (!greeting && error->status == KTH_ERR_REFUSED) {
         endpoints_prefer(&calls->endpoints, calls->node);
+    }
     if (greeting && never && doubt_last_known(calls)) return;
     if (greeting) give_up_if_hopeless(calls, error->status);
 }
