@@ -97,8 +97,9 @@ static bool may_have_dependents(const struct fsm *fsm, const struct fsm_visibili
     if (queues->records.slot_count > VISIBILITY_ROWS_MAX) return true;
     for (uint32_t slot = 0; slot < queues->records.slot_count; slot++) {
         fsm_step(fsm, 1);
-        if (!queue_table_has(queues, slot) || queue_side_at(queues, slot)->dependents == 0)
+        if (!queue_table_has(queues, slot) || queue_side_at(queues, slot)->dependents == 0) {
             continue;
+        }
         if (visibility_has_queue(visible, fsm, slot)) return true;
     }
     return false;
