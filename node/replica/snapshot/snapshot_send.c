@@ -177,6 +177,7 @@ void snapshot_send_ack(struct replica *r, struct peer *peer, const struct peer_s
     /* A follower that has the whole file counts as making progress, however long the installation
      * takes. */
     bool installs = ack->offset == outgoing->total_bytes;
+    if (continues) peer->stored_ms = r->now.mono_ms;
     if (continues || installs) log_retention_note_progress(r, peer);
     outgoing->streaming = true;
     snapshot_fetch_next(r);
