@@ -19,7 +19,7 @@ const retriesOf = (/** @type {Claimed} */ job) => job.max_attempts - job.attempt
 export function crashReport({id, claimed, ended, isInterrupted}, jobs, reason) {
   const report = {job: id, reason};
   const retries = retriesOf(claimed);
-  if (isInterrupted) return ended || retries <= 0 ? report : {job: "none", reason}; // an aborted stream can throw
+  if (isInterrupted) return retries <= 0 ? report : {job: "none", reason}; // an aborted stream can throw
   if (ended) return jobs.some((job) => job.max_attempts === 1) ? report : null;
   // With more retries, the cluster can still correct a wrong guess. With fewer, it could not separate the job anyway.
   if (claimed.attempt === 1 && retries !== suspectCrashes) return report;

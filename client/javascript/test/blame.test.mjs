@@ -1,5 +1,7 @@
 // Tests which jobs spend an attempt after an uncaught exception.
 import assert from "node:assert/strict";
+import {spawnSync} from "node:child_process";
+import process from "node:process";
 import {test} from "node:test";
 import {Engine} from "../lib/engine.js";
 import {shared} from "../lib/shared.js";
@@ -41,5 +43,24 @@ test("a finished job's exception counts against the running jobs, unless one has
 
 test("a stopped job's exception costs only a last attempt", () => {
   assert.equal(report(job(2, 3, {isInterrupted: true}), job(1, 3)), "none: Error: boom");
+  assert.equal(report(job(2, 3, {isInterrupted: true, ended: true}), job(1, 3)), "none: Error: boom"); // its release may be unsent
   assert.equal(report(job(3, 3, {isInterrupted: true}), job(1, 3)), "guess: Error: boom");
+});
+
+test("an exit call in the application's crash listener is only a guess, unlike one in the handler", () => {
+  for (const [event, handler, wanted] of [
+    ["unhandledRejection", "Promise.reject(new Error())", "guess"],
+    ["uncaughtException", "Promise.reject(new Error())", "guess"],
+    ["uncaughtException", "throw new Error()", "guess"],
+    ["unhandledRejection", "process.exit(1)", "certain"],
+  ]) {
+    const script = `import {guardProcess} from "./guard.js";
+      import {shared} from "./shared.js";
+      guardProcess();
+      shared.workers.add({engine: {blame: (attempt, error, isCertain) => process.stdout.write(isCertain ? "certain" : "guess")}});
+      process.on("${event}", () => process.exit(1));
+      shared.attempts.run({}, setImmediate, () => { ${handler}; });`;
+    const {stdout} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {cwd: new URL("../lib", import.meta.url)});
+    assert.equal(String(stdout), wanted, `${event}: ${handler}`);
+  }
 });
