@@ -70,8 +70,9 @@ static void group_inherit(int fd)
     struct stat info;
     if (fstat(fd, &info) != 0 || info.st_uid == 0 || info.st_uid != geteuid()) return;
     if ((info.st_mode & S_ISGID) != 0) return;
-    bool group_has_access = (info.st_mode & S_IRWXG) != 0;
-    if (info.st_gid != getegid() && (group_has_access || fchown(fd, (uid_t)-1, getegid()) != 0)) {
+    /* Keep a group whose permissions differ from those of other users. */
+    bool group_matters = (info.st_mode & S_IRWXG) >> 3 != (info.st_mode & S_IRWXO);
+    if (info.st_gid != getegid() && (group_matters || fchown(fd, (uid_t)-1, getegid()) != 0)) {
         return;
     }
     (void)fchmod(fd, (info.st_mode & 07777) | S_ISGID);

@@ -51,7 +51,8 @@ relay_as_nobody() {
 }
 start_node other
 pick_port
-for directory in service/{new,spool}; do
+install -d -m 755 -o nobody service/volume # As after mkdir and chown, the group is still root.
+for directory in service/{new,spool,volume}; do
   relay_as_nobody "$directory"
   quietly "$kathikon" --nodes "127.0.0.1:$port" --timeout 50ms enqueue w --spool "$directory"
   relay_as_nobody "$directory"

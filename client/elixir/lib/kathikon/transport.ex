@@ -19,8 +19,8 @@ defmodule Kathikon.Transport do
   # The timeout sent to the node is this much shorter than the client's timeout, so that the node
   # has time to report that the request had no effect.
   @response_margin_ms 500
-  # A node delays its response to a failed login.
   @upload_advice "; the request is large, so the link may be too slow: raise the timeout (KATHIKON_TIMEOUT)"
+  # A node delays its response to a failed login.
   @login_advice "; the access token may be missing or wrong"
 
   def now, do: System.monotonic_time(:millisecond)
