@@ -102,9 +102,10 @@ class StatesTest(ApiTest):
                 self.assertEqual(self.show(arrival)["state"], "available")
 
     def test_a_script_may_resend_its_body_until_nothing_is_done(self):
+        self.make(after=[self.make()])  # Without a dependent, a cancel or a delete skips its first passes.
         for verb, fields in ("cancel", {}), ("delete", {}), ("change", {"queue": self.queue + ".new"}):
-            store(1500, queue=self.queue, schedule_in_ms=HOUR_MS)
-            body = {"where": {"queue": self.queue, "state": "scheduled"}, **fields}
+            store(1500, queue=self.queue, schedule_in_ms=HOUR_MS, tags=["selected"])
+            body = {"where": {"queue": self.queue, "state": "scheduled", "tag": "selected"}, **fields}
             self.assertEqual([self.step(verb, body)["done"] for _ in range(3)], [1000, 500, 0], verb)
 
     def test_without_dependents_the_first_page_takes_effect(self):

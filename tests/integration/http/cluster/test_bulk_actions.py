@@ -50,7 +50,8 @@ class RunsTest(NodesTest):
         self.assertEqual(self.counts(other), {"available": len(later), "cancelled": COUNT})
 
     def test_a_request_without_states_makes_progress_if_its_first_pass_is_slow(self):
-        store(1500, queue=self.queue, schedule_in_ms=HOUR_MS)
+        store(1499, queue=self.queue, schedule_in_ms=HOUR_MS)
+        self.make(after=[self.make(queue=self.queue + "-up")])  # Without a dependent, the cancel skips its first passes.
         leader = self.leader()
         leader.process.send_signal(signal.SIGSTOP)
         threading.Timer(1.5, leader.process.send_signal, [signal.SIGCONT]).start()  # The passes get one second to reach a job.
