@@ -2,7 +2,7 @@
 // or timer runs in the context of the job that created it. After an ordinary crash report, the cluster finds the poison job
 // itself, but every running job spends an attempt.
 
-/** @typedef {{attempt: number, max_attempts: number}} Claimed */
+/** @typedef {{id: string, attempt: number, max_attempts: number}} Claimed */
 
 const crashReason = "the worker's process ended"; // the cluster recognizes a crash by this exact text
 const suspectCrashes = 2; // after this many crashes in a row, the cluster keeps a job's last attempt apart from other such jobs
@@ -11,19 +11,20 @@ const retriesOf = (/** @type {Claimed} */ job) => job.max_attempts - job.attempt
 
 /**
  * Returns the report that fails only `job` and requeues the other jobs, or null for an ordinary crash report.
+ * A report with `lastAttempts` is an ordinary one, unless the watchdog finds that one of those jobs seems healthy.
  * @param {{id: string, claimed: Claimed, ended: boolean, isInterrupted: boolean}} guess The attempt in the async context.
  * @param {Claimed[]} jobs All jobs that the process holds.
  * @param {string} reason The exception.
- * @returns {{job: string, reason: string} | null}
+ * @returns {{job?: string, reason: string, lastAttempts?: string[]} | null}
  */
 export function crashReport({id, claimed, ended, isInterrupted}, jobs, reason) {
   const report = {job: id, reason};
   const retries = retriesOf(claimed);
   if (isInterrupted) return retries <= 0 ? report : {job: "none", reason}; // an aborted stream can throw
-  if (ended) return jobs.some((job) => job.max_attempts === 1) ? report : null;
+  const atRisk = jobs.filter((job) => retriesOf(job) <= 0);
+  if (ended) return jobs.some((job) => job.max_attempts === 1) ? report : {reason: crashReason, lastAttempts: atRisk.map((job) => job.id)};
   // With more retries, the cluster can still correct a wrong guess. With fewer, it could not separate the job anyway.
   if (claimed.attempt === 1 && retries !== suspectCrashes) return report;
-  const atRisk = jobs.filter((job) => retriesOf(job) <= 0);
   if (atRisk.length === 0) return null;
   // A job that is spared may be the poison job. The guess escapes from it only if its last attempt follows two crashes.
   const mustEscape = retries > 0 && retries <= suspectCrashes && atRisk.some((job) => job.attempt > suspectCrashes);

@@ -78,6 +78,8 @@ async function end() {
   fs.closeSync(2);
   fs.openSync(devNull, "w"); // reuses file descriptor 2
   for (const leader of leaders) killSession(leader);
+  const lookups = openSessions().flatMap((watched) => (last.lastAttempts || []).map((id) => watched.seemsHealthy(id, last.reason).catch(() => false)));
+  if ((await Promise.all(lookups)).includes(true)) last = {...last, job: "none"};
   await Promise.allSettled(openSessions().map((watched) => watched.reportCrash(last)));
   process.exit();
 }

@@ -5,8 +5,9 @@ import process from "node:process";
 import {test} from "node:test";
 import {Engine} from "../lib/engine.js";
 import {shared} from "../lib/shared.js";
+import {WatchedSession} from "../lib/watched_session.js";
 
-const job = (attempt, limit, state) => ({id: "guess", claimed: {attempt, max_attempts: limit}, ...state});
+const job = (attempt, limit, state) => ({id: "guess", claimed: {id: `${attempt} of ${limit}`, attempt, max_attempts: limit}, ...state});
 const ended = {ended: true};
 
 // Returns what the watchdogs are told. Each job has its own worker, because a crash concerns the whole process.
@@ -14,7 +15,7 @@ function report(guess, ...others) {
   const running = guess.ended ? others : [guess, ...others];
   for (const held of running) shared.workers.add({engine: {pools: [{held: new Map([["token", held]])}]}});
   let told = "ordinary crash";
-  const tell = ({last}) => (told = `${last.job}: ${last.reason.split("\n")[0]}`);
+  const tell = ({last}) => (told = last.lastAttempts ? `look up ${last.lastAttempts}` : `${last.job}: ${last.reason.split("\n")[0]}`);
   Engine.prototype.blame.call({keeper: {tell}}, guess, new Error("boom"));
   shared.workers.clear();
   return told;
@@ -36,9 +37,19 @@ test("beside a possible suspect's last attempt, the guess records the two crashe
   for (const guess of [job(1, 3), job(2, 3), job(18, 20)]) assert.equal(report(guess, job(3, 3)), "guess: the worker's process ended");
 });
 
-test("a finished job's exception counts against the running jobs, unless one has a single attempt", () => {
-  assert.equal(report(job(1, 20, ended), job(1, 20), job(3, 3)), "ordinary crash");
+test("a finished job's exception counts against the running jobs, unless that would discard a healthy one", () => {
+  assert.equal(report(job(1, 20, ended), job(1, 20), job(3, 3)), "look up 3 of 3");
   assert.equal(report(job(1, 20, ended), job(1, 20), job(1, 1)), "guess: Error: boom");
+});
+
+test("a last attempt seems healthy unless it follows a crash or keeps being requeued", async () => {
+  const seemsHealthy = (reasons, events) => {
+    const record = {errors: reasons.map((reason) => ({reason})), history: events.map((event) => ({event}))};
+    return new WatchedSession({call: async () => record}).seemsHealthy("a", "crash");
+  };
+  assert.equal(await seemsHealthy(["crash", "503"], ["failed", "claimed", "released", "claimed"]), true);
+  assert.equal(await seemsHealthy(["503", "crash"], ["failed", "claimed"]), false);
+  assert.equal(await seemsHealthy(["503"], ["released", "claimed", "released", "claimed"]), false);
 });
 
 test("a stopped job's exception costs only a last attempt", () => {
@@ -50,6 +61,7 @@ test("a stopped job's exception costs only a last attempt", () => {
 test("an exit call in the application's crash listener is only a guess, unlike one in the handler", () => {
   for (const [event, handler, wanted] of [
     ["unhandledRejection", "Promise.reject(new Error())", "guess"],
+    ["unhandledRejection", "delete process.emit; Promise.reject(new Error())", "guess"],
     ["uncaughtException", "Promise.reject(new Error())", "guess"],
     ["uncaughtException", "throw new Error()", "guess"],
     ["unhandledRejection", "process.exit(1)", "certain"],

@@ -103,6 +103,15 @@ test("a hook's next call cannot start a step that is still running", async (t) =
   });
 });
 
+test("a step that returns after a shutdown has stopped its handler logs a warning", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  const logged = [];
+  lease.pool.logJob = (text, level) => logged.push(`${level}: ${text}`);
+  await job.step("whole", () => 1);
+  await job.step("cut", () => void lease.stop("shutdown"));
+  assert.match(logged.join("\n"), /^warning: .*step "cut" ended after .*shutdown.*$/);
+});
+
 test("middleware can copy a running job or replace its signal", () => {
   const lease = new Lease({id: "a", token: "7"}, {stopping: true});
   const job = lease.toAttempt();

@@ -47,12 +47,12 @@ def show_crashes(node: Node) -> None:
 
 def show_late_exceptions(node: Node) -> None:
     """Lets a finished job's timer throw while another job is running."""
-    for attempts in 1, 3:
+    for attempts, failures in (1, 0), (2, 1), (3, 0):
         queue = f"late-{attempts}"
         first = node.enqueue("leave timer", {}, queue=queue, lease_ms=LONG_LEASE_MS)
         worker = start("node", "faulty_worker.mjs", queue, KATHIKON_URL=node.url)
         node.finished(first)
-        second = node.enqueue("break timer", {}, queue=queue, max_attempts=attempts, lease_ms=LONG_LEASE_MS)
+        second = node.enqueue("break timer", {"failures": failures}, queue=queue, max_attempts=attempts, lease_ms=LONG_LEASE_MS)
         worker.wait(HANG_SECONDS)
         until("the crash report", lambda: node.job(second)["state"] != "executing")
         print(f"worker, a finished job's timer throws beside a job with {attempts} attempts: errors={len(node.job(second)['errors'])}")

@@ -13,5 +13,8 @@ new Worker({queues: [process.argv[2]], concurrency: 2})
   .handle("charge", () => writeFileSync("charged", ""))
   .handle("wait", () => new Promise(() => undefined))
   .handle("leave timer", () => void setInterval(() => JSON.stringify(rows), 10))
-  .handle("break timer", () => new Promise(() => rows.push(1n)))
+  .handle("break timer", ({failures}, job) => {
+    if (job.attempt <= failures) throw new Error("busy");
+    return new Promise(() => rows.push(1n));
+  }, {backoffMs: [1]})
   .run();
