@@ -135,13 +135,10 @@ static void print_data_dir(const struct verified *found)
         (void)printf("log       entries %llu to %llu\n", LL(found->first_index),
                      LL(found->last_index));
     }
-    /* kathikon-setup reads the next two lines. */
-    (void)fputs("members  ", stdout);
-    for (uint32_t i = 0; i < found->members.count; i++) {
-        (void)printf(" %llu=%s", LL(found->members.at[i].id), found->members.at[i].address);
+    if (found->is_open_with_users && found->members.count == 1) { /* kathikon-setup reads this. */
+        (void)printf("users     exist, but anonymous has full access (peer %s)\n",
+                     found->members.at[0].address);
     }
-    (void)putchar('\n');
-    if (found->is_open_with_users) (void)puts("users     exist, but anonymous has full access");
     print_state(found);
 }
 
