@@ -637,6 +637,17 @@ enum kth_status relay_db_settle(struct relay_db *db, const struct relay_outcome 
     return KTH_OK;
 }
 
+size_t relay_db_count(struct relay_db *db, const uint64_t *seqs, size_t count)
+{
+    transaction_begin(db);
+    put(&db->statement, "SELECT count(*) FROM %s WHERE seq = ANY('{", db->outbox);
+    for (size_t i = 0; i < count; i++) {
+        put(&db->statement, "%s%llu", i > 0 ? "," : "", (unsigned long long)seqs[i]);
+    }
+    put(&db->statement, "}')");
+    return (size_t)run_optional(db);
+}
+
 enum relay_access relay_db_access(struct relay_db *db)
 {
     transaction_begin(db);

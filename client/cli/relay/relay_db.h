@@ -102,6 +102,9 @@ struct relay_unreadable {
 enum kth_status relay_db_reject_unreadable(struct relay_db *db, uint64_t from,
                                            struct relay_unreadable *sifted_out, struct error *err);
 
+/* Returns how many of the sequence numbers @seqs are in the outbox, or 0 if the query fails. */
+size_t relay_db_count(struct relay_db *db, const uint64_t *seqs, size_t count);
+
 enum relay_access { RELAY_ACCESS_ALL, RELAY_ACCESS_SOME, RELAY_ACCESS_NONE };
 
 /* Returns which rows the outbox's row-level security lets the relay read and delete. Returns

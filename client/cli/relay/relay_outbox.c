@@ -7,6 +7,7 @@
 #define ADD_POLICY "; give the relay's role a policy with USING (true) on the outbox"
 #define HIDES_ALL  "row-level security hides all rows from the relay" ADD_POLICY
 #define HIDES_SOME "row-level security may keep the relay from reading or deleting rows" ADD_POLICY
+#define KEEPS_ROWS "row-level security keeps the relay from deleting rows that it sent" ADD_POLICY
 
 static enum kth_status outbox_open(void *context, char fields_out[RELAY_FIELDS_MAX],
                                    struct error *err)
@@ -112,7 +113,19 @@ static void outbox_name(void *context, size_t row, char fields_out[RELAY_FIELDS_
 static enum kth_status outbox_settle(void *context, const struct relay_outcome *outcomes,
                                      struct error *err)
 {
-    return relay_db_settle(&((struct relay_outbox *)context)->db, outcomes, err);
+    struct relay_outbox *outbox = context;
+    struct relay_db *db = &outbox->db;
+    uint64_t seqs[RELAY_ROWS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < db->count; i++) {
+        if (outcomes[i].fate != RELAY_RETRY) seqs[count++] = db->rows[i].seq;
+    }
+    enum kth_status status = relay_db_settle(db, outcomes, err);
+    if (status != KTH_OK || count == 0 || outbox->access == RELAY_ACCESS_ALL) return status;
+    /* The DELETE's row count cannot tell a protected row from one that another session deleted. */
+    size_t kept = relay_db_count(db, seqs, count);
+    if (kept > 0) relay_log_throttled(RELAY_ROWS_HIDDEN, "rows=%zu why=" KEEPS_ROWS, kept);
+    return kept < count ? KTH_OK : error_set(err, KTH_ERR_REFUSED, KEEPS_ROWS);
 }
 
 static enum kth_status outbox_status(void *context, struct relay_status *status_out,

@@ -121,7 +121,8 @@ static enum kth_status round_run(struct relay *relay, bool *sent_out, struct err
     log_round(relay, status, counts);
     *sent_out = status == KTH_OK;
     status = source->settle(source->context, relay->outcomes, err);
-    for (size_t fate = 0; status == KTH_OK && fate < RELAY_FATES; fate++) {
+    if (status != KTH_OK && status != KTH_ERR_REFUSED) return status;
+    for (size_t fate = 0; fate < RELAY_FATES; fate++) {
         relay->counts[fate] += counts[fate];
     }
     return status;

@@ -45,7 +45,8 @@ struct relay_source {
                             struct relay_round *round_out, struct error *err);
     /* Writes log fields that identify a row of the current round. */
     void (*name)(void *context, size_t row, char fields_out[RELAY_FIELDS_MAX]);
-    /* Ends the round. Deletes delivered rows, and sets rejected rows aside with their reason. */
+    /* Ends the round. Deletes delivered rows, and sets rejected rows aside with their reason.
+     * Returns KTH_ERR_REFUSED if it may remove none of those rows, so that the relay backs off. */
     enum kth_status (*settle)(void *context, const struct relay_outcome *outcomes,
                               struct error *err);
     enum kth_status (*status)(void *context, struct relay_status *status_out, struct error *err);

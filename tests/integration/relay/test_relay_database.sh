@@ -61,6 +61,32 @@ expect_text out '"warning":'
 relay_once
 expect_text said event=rows_hidden
 expect_text said new=1
+
+# The relay can read the remaining row, but cannot delete it. The policy counts the attempts.
+quietly sql "CREATE SEQUENCE deletes; GRANT ALL ON deletes TO relay; CREATE POLICY reads ON kathikon_outbox FOR SELECT USING (true);
+  CREATE POLICY counts ON kathikon_outbox FOR DELETE USING (nextval('deletes') < 0)"
+began=$SECONDS
+"$kathikon" relay --from user=relay --exit-when-idle 1ms 2>kept.log &
+relay=$!
+within 30 has 1 'deletes WHERE last_value >= 5' || fail "the relay does not try again: $(cat kept.log)"
+sleep 1
+# A slow machine only raises this limit.
+(($(sql 'SELECT last_value FROM deletes') <= 10 + SECONDS - began)) || fail 'the relay does not back off'
+quietly sql 'ALTER POLICY counts ON kathikon_outbox USING (true)'
+within 30 contains kept.log new=1 || fail "the relay does not recover: $(cat kept.log)"
+wait "$relay" || fail "$(cat kept.log)"
+expect_text kept.log 'rows=1 why=row-level security keeps the relay from deleting'
+
+# The relay's DELETE also removes nothing if a user deletes the row first.
+quietly sql "DROP POLICY reads ON kathikon_outbox; DROP POLICY counts ON kathikon_outbox; SELECT kathikon_enqueue('w', queue => 'mine')"
+begin_with 'DELETE FROM kathikon_outbox'
+relay_once &
+relay=$!
+within 30 has 1 'pg_locks WHERE NOT granted' || fail "the relay does not delete: $(cat said)"
+echo 'COMMIT;' >&"$session"
+wait "$relay" || fail "$(cat said)"
+! contains said 'keeps the relay' || fail "a deleted row is reported: $(cat said)"
+
 quietly sql 'CREATE POLICY relays ON kathikon_outbox TO relays USING (true)'
 expect_delivery 'with a policy'
 quietly sql 'DROP POLICY relays ON kathikon_outbox; ALTER ROLE relay BYPASSRLS'
