@@ -57,8 +57,7 @@ static bool expire_one(struct call_engine *calls, uint64_t end_ms, uint64_t now_
         call->message, sizeof call->message, "%s%s%s",
         sent ? "the node did not respond in time" : "no node accepted the request in time",
         node_error != NULL ? "; last error: " : "", node_error != NULL ? node_error : "");
-    /* A node delays its response to a failed login, so a short timeout ends the call first. */
-    if (calls->dial.state == DIAL_HANDSHAKE || calls->dial.handshake_timed_out) {
+    if (dial_suspects_login(&calls->dial)) {
         size_t size = strlen(call->message);
         (void)snprintf(call->message + size, sizeof call->message - size,
                        "; the access token may be missing or wrong");

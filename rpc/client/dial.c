@@ -435,6 +435,7 @@ static bool step_handshake(struct dial *dial, uint64_t now_ms)
     (void)snprintf(dial->why, sizeof dial->why,
                    "the node accepted the connection, but the handshake timed out");
     dial->handshake_timed_out = true;
+    dial->hello_was_stuck = dial_is_sending(dial, UINT32_MAX);
     return false;
 }
 
@@ -476,4 +477,13 @@ void dial_welcomed(struct dial *dial)
 {
     KTH_ASSERT(dial->state == DIAL_HANDSHAKE);
     dial->state = DIAL_OPEN;
+    dial->was_welcomed = true;
+}
+
+bool dial_suspects_login(const struct dial *dial)
+{
+    /* A connection within the process has no link that could explain the silence instead. */
+    if (dial->was_welcomed && dial->open_fd == NULL) return false;
+    if (dial->handshake_timed_out) return !dial->hello_was_stuck;
+    return dial->state == DIAL_HANDSHAKE && !dial_is_sending(dial, UINT32_MAX);
 }

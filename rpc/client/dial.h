@@ -48,6 +48,8 @@ struct dial {
     uint64_t received_at_ms;  /* When bytes were last received. */
     bool more;                /* The last read filled the buffer, so more may be available. */
     bool handshake_timed_out; /* The connection failed because the handshake timed out. */
+    bool hello_was_stuck;     /* At that timeout, the hello was still in flight. */
+    bool was_welcomed;        /* This or an earlier connection completed its handshake. */
     bool misconfigured; /* The connection failed because of the TLS settings or the access token. */
     bool skip_ping;     /* The node runs an older release that rejected the initial ping. */
     char why[DIAL_WHY_SIZE]; /* Why the connection failed. */
@@ -119,6 +121,10 @@ short dial_events(const struct dial *dial);
 
 /* Marks the handshake as complete, which ends its deadline. */
 void dial_welcomed(struct dial *dial);
+
+/* Returns true if a failed login, whose response a node delays, may explain the node's silence.
+ * That is unlikely after a successful login, or if the hello has not reached the node. */
+bool dial_suspects_login(const struct dial *dial);
 
 void dial_close(struct dial *dial);
 

@@ -28,6 +28,24 @@ batch=$(post batches '{}' | jq -r .id)
 times_out "the batch to finish; see 'kathikon batch show $batch'" batch wait "$batch" --for 10ms || fail "$(<"$scratch/error")"
 passed 'a wait names the last error, or the command that explains it'
 
+# The relay has logged in before the node hangs, so its later handshakes cannot be failed logins.
+spool_job() { quietly "$kathikon" --nodes "127.0.0.1:$port" --timeout 10ms enqueue mail --spool "$scratch/spool"; }
+is_drained() { [ "$("$kathikon" --json relay --spool "$scratch/spool" --status | jq .waiting)" = 0 ]; }
+pick_port
+mkdir "$scratch/spool"
+spool_job
+"$kathikon" relay --spool "$scratch/spool" 2>>"$scratch/relay.log" &
+relay=$!
+within 30 is_drained || fail "$(<"$scratch/relay.log")"
+: >"$scratch/relay.log"
+kill -STOP "${node_pid[node]}"
+spool_job
+within 60 contains "$scratch/relay.log" cluster_away || fail 'the relay does not report the node'
+kill -CONT "${node_pid[node]}"
+kill "$relay"
+! contains "$scratch/relay.log" 'access token' || fail "$(<"$scratch/relay.log")"
+passed 'a timeout after a successful login does not name the access token'
+
 # The node delays a failed login by 500 ms. A busy machine can stall a call beyond that time, so the calls are repeated.
 admin=$("$kathikon" user set admin cluster 2>/dev/null)
 KATHIKON_TOKEN=$admin quietly "$kathikon" user set anonymous none
