@@ -102,9 +102,7 @@ static enum kth_status compare(void *context, const struct job_export *here)
     if (job_import_read(line->job.line.object, JOB_FORMAT_DUMP, &dumped, &ignored)) {
         bool same = is_same(&dumped.export.job, &here->job, line->outcome == IMPORT_OTHER_CONTENT);
         line->outcome = same ? IMPORT_KNOWN : IMPORT_OTHER_CONTENT;
-        if (same && all->load->merged && line->state < KTH_JOB_COMPLETED) {
-            report_if_held(&here->job);
-        }
+        if (same && line->state < KTH_JOB_COMPLETED) report_if_held(&here->job);
     }
     job_import_release(&dumped);
     return KTH_OK;

@@ -66,3 +66,14 @@ sed -n '/^jq /,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
 PATH=$build:$PATH quietly bash -eo pipefail retry.sh
 expect_ids said 27 25 24
 passed 'the merge runbook leaves expired jobs and their dependents'
+
+sed -n '/--dry-run .* |/,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
+"$kathikon" cluster dump 2>/dev/null | jq -c 'select(.worker == null or .queue == "late")' >old-1.jsonl
+start_node other
+quietly "$kathikon" cluster load --jobs-only --split-at 2020-01-01T00:00:00Z old-1.jsonl
+PATH=$build:$PATH quietly bash retry.sh
+expect_ids said 26
+echo invalid >old-1.jsonl
+! PATH=$build:$PATH bash retry.sh 2>error || fail 'the runbook succeeds although its dry run has failed'
+expect_text error 'kathikon: '
+passed 'the merge runbook retries the jobs that --split-at has held, and reports a failed dry run'
