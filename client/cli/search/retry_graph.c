@@ -70,7 +70,7 @@ bool retry_graph_index(struct retry_graph *graph)
     struct retry_node **sorted = graph->by_id = calloc(count + 1, sizeof(struct retry_node *));
     if (sorted == NULL || graph->nodes.failed || graph->edges.failed) return false;
     for (size_t i = 0; i < count; i++) {
-        sorted[i] = (struct retry_node *)graph->nodes.data + i;
+        sorted[i] = (struct retry_node *)(void *)graph->nodes.data + i;
     }
     qsort(sorted, count, sizeof(struct retry_node *), compare_ids);
     size_t kept = 0;
@@ -137,7 +137,7 @@ struct retry_node *retry_graph_next(struct retry_graph *graph)
     while (graph->top != NULL || graph->next < graph->nodes.size / sizeof(struct retry_node)) {
         struct retry_node *node = graph->top;
         if (node == NULL) {
-            push_if_new(graph, (struct retry_node *)graph->nodes.data + graph->next++);
+            push_if_new(graph, (struct retry_node *)(void *)graph->nodes.data + graph->next++);
         } else if (node->edge < node->edge_end) {
             dependency_visit(graph, node);
         } else if (node->earlier != NULL) {
