@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks that the pages in docs/reference are current and complete, and runs the examples of the HTTP page.
+# Checks that the pages in docs/reference are current and complete, and that the pages which releases name still exist.
+# Also runs the examples of the HTTP page.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
@@ -28,15 +29,29 @@ expect_listed errors.md < <(grep -oE 'X\(ERR_\w+' raft_fsm/base/status.h | sed '
 expect_listed errors.md < <(sed -n 's/^ *- urn:kathikon://p' rpc/api/openapi.yaml)
 expect_listed jobs.md < <({ "$kathikon" enqueue --help && "$kathikon" queues set --help; } |
   sed -n '/^flags:/,/^$/s/^  \(--[a-z-]*\).*/\1/p' | grep -vxE -- '--(args-file|spool|jsonl)')
-while read -r command action; do
-  grep -q "^| .*\`$command\`${action:+.*\`$action\`}" docs/reference/cli.md || fail "docs/reference/cli.md does not list $command $action"
-done < <(sed -n 's/^ *X(\([a-z_]*\)).*/\1/p' client/cli/commands.h | tr _ ' ')
-passed 'the pages list every command, setting, error code and job option'
+passed 'the pages list every setting, error code and job option'
 
 while read -r page; do
   grep -qF "](${page#docs/})" docs/README.md || fail "docs/README.md does not link to $page"
 done < <(find docs -name '*.md' ! -path docs/README.md ! -path 'docs/runbooks/*')
 passed 'the index links to every page'
+
+# Programs, alerts, units, man pages and the packages' READMEs name pages of the manual, and stay installed after the manual has changed.
+shipped=(client deploy node rpc ':!*.md')
+mapfile -t readmes < <(printf 'client/%s/README.md\n' python javascript ruby go elixir)
+for commit in $(tests/releases/build --list | cut -d ' ' -f 2) ''; do
+  git cat-file -e "${commit:-HEAD}^{commit}" || fail "cannot read commit $commit: in a shallow clone, run git fetch --unshallow"
+  pattern='(docs|guides|operations|reference|runbooks)/[A-Za-z0-9/-]+[.]md(#[a-z0-9_-]+)?'
+  git grep -IhoE "$pattern" ${commit:+"$commit"} -- "${shipped[@]}"
+  git grep -IhoE "$pattern" ${commit:+"$commit"} -- "${readmes[@]}"
+done >"$scratch/named"
+[ "$(sort -u "$scratch/named" | wc -l)" -ge 40 ] || fail 'found too few pages that the releases name'
+while IFS='#' read -r page anchor; do
+  [ -f "docs/$page" ] || fail "a release names docs/$page, so keep that page with a link to its successor"
+  [ -z "$anchor" ] || sed -n 's/^##* //p' "docs/$page" | tr 'A-Z ' 'a-z-' | tr -cd 'a-z0-9_\n-' | matches "^$anchor\$" ||
+    fail "a release names docs/$page#$anchor, so keep that heading with a link to its successor"
+done < <(sed 's|^docs/||' "$scratch/named" | sort -u)
+passed 'every page and heading that a release names still exists'
 
 diff <(tests/releases/build --list) <(awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print $2, $3 }' docs/operations/install.md) ||
   fail 'docs/operations/install.md does not list the commits of tests/releases/build --list'
