@@ -26,7 +26,7 @@ storage:
   className: ""
 
 # Node settings from kathikond.conf(5), such as `election_timeout: 2000`. A change restarts the nodes one at a time.
-# With `auto_rejoin: true`, a pod that gets an empty volume rebuilds itself. Images before 0.5.0 ignore that setting.
+# With `auto_rejoin: true`, a pod that gets an empty volume rebuilds itself.
 settings: {}
 
 tls:
