@@ -85,8 +85,8 @@ static const struct config_key keys[] = {
         "How much of the Raft log to keep after taking a snapshot. A node that falls behind by "
         "less than this can catch up without downloading a snapshot."),
     KEY(io_uring, CONFIG_BOOL, "yes", 0, 0,
-        "Write the Raft log with Linux's io_uring interface if the system allows it. Otherwise, "
-        "the node writes the log from a background thread."),
+        "Write the Raft log with Linux's io_uring interface on ext4 and xfs, if the system allows "
+        "it. Otherwise, the node writes the log from a background thread."),
     KEY(tls_ca, CONFIG_TEXT, "", 0, 0,
         "The certificate of the cluster's certificate authority (CA). If set, the client and peer "
         "ports accept only TLS."),
