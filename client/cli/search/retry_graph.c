@@ -3,13 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/job_options.h"
 #include "rpc/client/call_sequence.h"
 
 void retry_graph_init(struct retry_graph *graph)
 {
-    *graph = (struct retry_graph){.top = NULL};
+    *graph = (struct retry_graph){.count = 0};
     buffer_init(&graph->nodes, RETRY_GRAPH_JOBS_MAX * sizeof(struct retry_node));
     buffer_init(&graph->edges, RETRY_GRAPH_JOBS_MAX * sizeof(struct kth_id) * KTH_AFTER_MAX);
 }
@@ -19,6 +18,7 @@ void retry_graph_release(struct retry_graph *graph)
     buffer_release(&graph->nodes);
     buffer_release(&graph->edges);
     free(graph->by_id);
+    free(graph->order);
 }
 
 void retry_graph_add(struct retry_graph *graph, const struct kth_job *job)
@@ -26,7 +26,7 @@ void retry_graph_add(struct retry_graph *graph, const struct kth_job *job)
     struct job_after after;
     struct retry_node node = {
         .id = job->id, .state = job->state, .group = call_sequence_group(job)};
-    node.edge = node.edge_end = graph->edges.size / sizeof(struct kth_id);
+    node.edge = node.edge_next = node.edge_end = graph->edges.size / sizeof(struct kth_id);
     if (job->state >= KTH_JOB_CANCELLED &&
         job_after_find(slice_of(job->options.data, job->options.size), &after)) {
         for (uint32_t i = 0; i < after.count; i++, node.edge_end++) {
@@ -64,93 +64,82 @@ static int compare_groups(const void *a, const void *b)
     return node_in(a)->group < node_in(b)->group ? -1 : 1;
 }
 
+static int compare_waves(const void *a, const void *b)
+{
+    if (node_in(a)->wave == node_in(b)->wave) return compare_places(a, b);
+    return node_in(a)->wave < node_in(b)->wave ? -1 : 1;
+}
+
+/* Returns the job that @edge leads to, or NULL if the graph lacks that job. */
+static struct retry_node *dependency_find(const struct retry_graph *graph, size_t edge)
+{
+    const void *slot = bsearch((const struct kth_id *)graph->edges.data + edge, graph->by_id,
+                               graph->count, sizeof(struct retry_node *), compare_key);
+    return slot != NULL ? node_in(slot) : NULL;
+}
+
+/* Sets the waves of @node and of its dependencies in a depth-first search. Ignores an edge that
+ * closes a cycle, which the reuse of a deleted job's id can form. */
+static void waves_assign(const struct retry_graph *graph, struct retry_node *node)
+{
+    while (node != NULL) {
+        if (node->edge_next == node->edge_end) {
+            node->stage = RETRY_NODE_PLACED;
+            node = node->parent;
+            continue;
+        }
+        node->stage = RETRY_NODE_OPEN;
+        struct retry_node *dependency = dependency_find(graph, node->edge_next);
+        if (dependency == NULL || dependency->stage == RETRY_NODE_OPEN) {
+            node->edge_next++;
+        } else if (dependency->stage == RETRY_NODE_PLACED) {
+            bool waits = dependency->state != KTH_JOB_COMPLETED;
+            if (waits && node->wave <= dependency->wave) node->wave = dependency->wave + 1;
+            node->edge_next++;
+        } else {
+            dependency->parent = node;
+            node = dependency;
+        }
+    }
+}
+
 bool retry_graph_index(struct retry_graph *graph)
 {
     size_t count = graph->nodes.size / sizeof(struct retry_node);
-    struct retry_node **sorted = graph->by_id = calloc(count + 1, sizeof(struct retry_node *));
-    if (sorted == NULL || graph->nodes.failed || graph->edges.failed) return false;
+    struct retry_node **by_id = graph->by_id = calloc(count + 1, sizeof(struct retry_node *));
+    struct retry_node **order = graph->order = calloc(count + 1, sizeof(struct retry_node *));
+    if (by_id == NULL || order == NULL || graph->nodes.failed || graph->edges.failed) return false;
     for (size_t i = 0; i < count; i++) {
-        sorted[i] = (struct retry_node *)(void *)graph->nodes.data + i;
+        by_id[i] = (struct retry_node *)(void *)graph->nodes.data + i;
     }
-    qsort(sorted, count, sizeof(struct retry_node *), compare_ids);
-    size_t kept = 0;
+    qsort(by_id, count, sizeof(struct retry_node *), compare_ids);
     for (size_t i = 0; i < count; i++) {
-        if (kept > 0 && kth_id_equal(&sorted[i]->id, &sorted[kept - 1]->id)) {
-            sorted[i]->stage = RETRY_NODE_DONE;
-        } else {
-            sorted[kept++] = sorted[i];
-        }
+        if (i > 0 && kth_id_equal(&by_id[i]->id, &by_id[i - 1]->id)) continue;
+        order[graph->count++] = by_id[i];
     }
-    qsort(sorted, kept, sizeof(struct retry_node *), compare_groups);
-    for (size_t i = 0; i < kept; i++) {
-        bool follows = i > 0 && sorted[i]->group != 0 && sorted[i]->group == sorted[i - 1]->group;
-        sorted[i]->earlier = follows ? sorted[i - 1] : NULL;
-        sorted[i]->head = follows ? sorted[i - 1]->head : sorted[i];
+    memcpy(by_id, order, graph->count * sizeof(struct retry_node *));
+    qsort(order, graph->count, sizeof(struct retry_node *), compare_groups);
+    for (size_t i = 0; i < graph->count; i++) {
+        bool follows = i > 0 && order[i]->group != 0 && order[i]->group == order[i - 1]->group;
+        order[i]->head = follows ? order[i - 1]->head : order[i];
+        if (order[i]->stage == RETRY_NODE_NEW) waves_assign(graph, order[i]);
     }
-    qsort(sorted, kept, sizeof(struct retry_node *), compare_ids);
-    graph->id_count = kept;
+    qsort(order, graph->count, sizeof(struct retry_node *), compare_waves);
     return true;
-}
-
-static void push_if_new(struct retry_graph *graph, struct retry_node *node)
-{
-    if (node->stage != RETRY_NODE_NEW) return;
-    node->stage = RETRY_NODE_OPEN;
-    node->parent = graph->top;
-    graph->top = node;
-}
-
-/* Breaks the cycle from @start to the top of the stack. The order of a group gives way to a
- * dependency. Dependencies alone form a cycle only if a deleted job's id was reused. */
-static void cycle_break(struct retry_graph *graph, const struct retry_node *start)
-{
-    while (graph->top != start && graph->top->edge < graph->top->edge_end) {
-        graph->top->stage = RETRY_NODE_NEW;
-        graph->top = graph->top->parent;
-        KTH_ASSERT(graph->top != NULL);
-    }
-    if (graph->top->edge < graph->top->edge_end) graph->top->edge++;
-}
-
-static void dependency_visit(struct retry_graph *graph, struct retry_node *node)
-{
-    const void *slot = bsearch((const struct kth_id *)graph->edges.data + node->edge, graph->by_id,
-                               graph->id_count, sizeof(struct retry_node *), compare_key);
-    if (slot == NULL) {
-        node->edge++;
-        return;
-    }
-    struct retry_node *dependency = node_in(slot);
-    node->is_strict = true;
-    if (dependency->stage == RETRY_NODE_NEW) {
-        push_if_new(graph, dependency);
-    } else if (dependency->stage == RETRY_NODE_OPEN) {
-        cycle_break(graph, dependency);
-    } else {
-        if (dependency->stage == RETRY_NODE_LEFT) node->blocker = dependency;
-        node->edge++;
-    }
 }
 
 struct retry_node *retry_graph_next(struct retry_graph *graph)
 {
-    while (graph->top != NULL || graph->next < graph->nodes.size / sizeof(struct retry_node)) {
-        struct retry_node *node = graph->top;
-        if (node == NULL) {
-            push_if_new(graph, (struct retry_node *)(void *)graph->nodes.data + graph->next++);
-        } else if (node->edge < node->edge_end) {
-            dependency_visit(graph, node);
-        } else if (node->earlier != NULL) {
-            push_if_new(graph, node->earlier);
-            node->earlier = NULL;
-        } else {
-            if (node->blocker == NULL) node->blocker = node->head->group_blocker;
-            node->stage = RETRY_NODE_DONE;
-            graph->top = node->parent;
-            return node;
-        }
+    if (graph->next == graph->count) return NULL;
+    struct retry_node *node = graph->order[graph->next++];
+    node->blocker = node->head->group_blocker;
+    for (size_t edge = node->edge; edge < node->edge_end; edge++) {
+        const struct retry_node *dependency = dependency_find(graph, edge);
+        if (dependency == NULL) continue;
+        node->is_strict = true;
+        if (dependency->stage == RETRY_NODE_LEFT) node->blocker = dependency;
     }
-    return NULL;
+    return node;
 }
 
 void retry_graph_leave(struct retry_node *node)

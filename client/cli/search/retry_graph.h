@@ -1,8 +1,9 @@
 /* retry_graph.h - The dependency graph of `kathikon retry --keep-going`.
  *
- * A depth-first search returns the jobs in their given order, except that a job follows its
- * dependencies, and those follow the earlier jobs of their ordered groups. Unlike action_plan.h, the
- * graph covers any number of jobs. This module does no I/O. */
+ * The jobs come in waves, and keep their given order within a wave. A job's wave follows those of its
+ * dependencies. A dependent therefore neither overtakes nor blocks the available jobs of its ordered
+ * group, which it joins only after its dependencies have finished. Unlike action_plan.h, the graph
+ * covers any number of jobs. This module does no I/O. */
 #ifndef KTH_CLIENT_CLI_SEARCH_RETRY_GRAPH_H
 #define KTH_CLIENT_CLI_SEARCH_RETRY_GRAPH_H
 
@@ -18,12 +19,13 @@ struct retry_node {
     bool is_strict;                   /* The graph has a dependency of the job. */
     const struct retry_node *blocker; /* The job that this job must not overtake, or NULL. */
     /* Private. */
-    enum { RETRY_NODE_NEW, RETRY_NODE_OPEN, RETRY_NODE_DONE, RETRY_NODE_LEFT } stage;
+    enum { RETRY_NODE_NEW, RETRY_NODE_OPEN, RETRY_NODE_PLACED, RETRY_NODE_LEFT } stage;
+    uint32_t wave;
     uint64_t group;
-    size_t edge; /* The dependencies from `edge` up to `edge_end` are still to be visited. */
+    size_t edge; /* The job's dependencies are the edges from `edge` up to `edge_end`. */
     size_t edge_end;
-    struct retry_node *earlier; /* The previous job of the group, until it is visited. */
-    struct retry_node *head;    /* The first job of the group. */
+    size_t edge_next;                       /* The edge that the search visits next. */
+    struct retry_node *head;                /* The first job of the group. */
     const struct retry_node *group_blocker; /* Set in `head`. */
     struct retry_node *parent;              /* Links the stack of the search. */
 };
@@ -32,9 +34,9 @@ struct retry_graph {
     struct buffer nodes;
     struct buffer edges;
     struct retry_node **by_id;
-    size_t id_count;
-    size_t next;
-    struct retry_node *top;
+    struct retry_node **order;
+    size_t count; /* The number of distinct jobs. */
+    size_t next;  /* An index into `order`. */
 };
 
 void retry_graph_init(struct retry_graph *graph);

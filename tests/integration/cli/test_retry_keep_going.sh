@@ -25,7 +25,7 @@ expect_ids() { # FILE NUMBER...
   job 8 "$(after 7)"
   job 9 "$(group d)"
   job 10 "$(group d),$(after 9)"
-  job 11 "$(after 9)"
+  job 11 "$(after 10)"
   for number in {100..1100}; do job "$number"; done
 } >jobs.jsonl
 quietly "$kathikon" enqueue --jsonl jobs.jsonl
@@ -41,12 +41,25 @@ quietly "$kathikon" enqueue holder --unique taken
 quietly "$kathikon" retry --keep-going - </dev/null
 
 # Dependents come more than a page before their dependencies, job 10 contradicts its group's order, and job 99 does not exist.
+# Job 4 has not joined its group yet, so it does not block job 5.
 id 8 11 {100..1100} 1 2 3 5 6 7 7 10 9 99 | "$kathikon" retry --keep-going "$(id 4)" - >out 2>error
 [ $? = 1 ] || fail "the exit code is not 1: $(cat error)"
-expect_ids out 1 6 7 8 9 11 {100..1100} 10
-expect_ids error 2 4 3 5 99
-[ "$("$kathikon" --json stats | jq .counts.cancelled)" = 4 ] || fail 'the wrong jobs were left'
-passed 'a rejected job strands only its dependents and the rest of their groups'
+expect_ids out {100..1100} 1 5 6 7 9 8 10 11
+expect_ids error 2 3 99 4
+[ "$("$kathikon" --json stats | jq .counts.cancelled)" = 3 ] || fail 'the wrong jobs were left'
+passed 'a rejected job strands only its dependents and the rest of its group'
+
+# A dump lists the waiting jobs 15 and 16 before the available jobs of their group.
+{
+  for number in 12 13 14; do job "$number" "$(group e),\"queue\":\"ledger\""; done
+  job 15 "$(group e),\"queue\":\"ledger\",$(after 13)"
+  job 16 "$(group e),\"queue\":\"ledger\",$(after 14)"
+} >jobs.jsonl
+quietly "$kathikon" enqueue --jsonl jobs.jsonl
+quietly "$kathikon" --yes cancel --queue ledger
+id 15 16 12 13 14 | quietly "$kathikon" retry --keep-going -
+expect_ids said 12 13 14 15 16
+passed 'dependents do not reorder their group'
 
 # The runbook's filter gets a real dump, in which jobs 21 and 26 have expired. Job 26 is not held.
 {
