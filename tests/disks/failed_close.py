@@ -81,6 +81,11 @@ class Commands(StoreTest):
         self.assertEqual(done.returncode, 1)
         self.assertIn("the dump is incomplete", done.stderr)
 
+    def test_a_rejected_token_file_fails_and_keeps_the_previous_access_token(self) -> None:
+        self.output_of(*self.cli, "user", "set", "app", "enqueue:mail")
+        self.check_writer(*self.cli, "user", "token", "app", "--token-to", self.mount / "app.token")
+        self.output_of(*self.cli, "enqueue", "mail", "--queue", "mail", KATHIKON_TOKEN_FILE=str(self.bucket / "app.token"))
+
     def test_any_other_rejected_output_fails(self) -> None:
         self.check_writer(*self.redirected(*self.cli, "token"))
 

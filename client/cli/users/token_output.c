@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/output.h"
 
 /* Prints errno as the reason why @path cannot be written, and returns false. */
 static bool fail(const char *path)
@@ -41,8 +42,8 @@ bool token_output_prepare(struct token_output *output, const char *path, const c
     (void)snprintf(output->temporary, sizeof(output->temporary), "%s.XXXXXX", output->path);
     int fd = mkostemp(output->temporary, O_CLOEXEC);
     if (fd < 0) return fail(path);
-    bool is_stored =
-        (!exists || copy_access(fd, &old)) && dprintf(fd, "%s\n", token) > 0 && fsync(fd) == 0;
+    bool is_stored = (!exists || copy_access(fd, &old)) && dprintf(fd, "%s\n", token) > 0 &&
+                     fsync(fd) == 0 && output_check_close(fd);
     if (!is_stored) {
         (void)fail(path);
         token_output_discard(output);
