@@ -79,6 +79,13 @@ settings() {
 kept flags
 kept settings
 
+# ---- HTTP routes, and each route's query parameters. A client cannot see the name of a path's placeholder ----
+routes() {
+  curl -fsS "http://${pages[$1]}/v1" |
+    jq -r '.routes[] | "\(.method) \(.path | gsub("{[^}]*}"; "{}"))" + ("", "?" + (.arguments | scan("[^ ]+")))'
+}
+kept routes
+
 # ---- Output of the nodes and the CLI for the same jobs ----
 # Lists every key with the type of its value, the exit code, and then the monitoring output.
 answers() {
