@@ -114,8 +114,7 @@ spec:
             - {name: KATHIKON_LISTEN_HTTP, value: "0.0.0.0:7680"}
             # The service's name. A pod already accepts its own name. Add any other names that clients use.
             - {name: KATHIKON_HTTP_HOSTS, value: "kathikon"}
-            # Keep this below half of the memory limit, because installing a snapshot briefly doubles the memory for
-            # jobs.
+            # Keep this below half of the memory limit, because snapshots, buffers and connections need memory too.
             - {name: KATHIKON_STATE_MAX, value: "768M"}
             # To replace a lost volume, delete its claim and its pod. The new pod then copies the data from the others.
             - {name: KATHIKON_AUTO_REJOIN, value: "yes"}
