@@ -6,7 +6,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
+
+// copyTime is the time within which npm forwards its copy of a signal.
+const copyTime = 250 * time.Millisecond
 
 // runningWorkers has each *coordinator of this process as a key, so that a signal can shut the workers
 // down together.
@@ -22,7 +26,11 @@ func stopOnSignals() (*atomic.Bool, func()) {
 		}
 	}
 	go func() {
+		firstAt := map[os.Signal]time.Time{}
 		for one := range signals {
+			if isCopy(one, firstAt, time.Now()) {
+				continue
+			}
 			// Closing a terminal can send SIGHUP more than once.
 			skipsGrace := isSignalled.Swap(true) && one != syscall.SIGHUP
 			runningWorkers.Range(func(key, _ any) bool {
@@ -32,6 +40,16 @@ func stopOnSignals() (*atomic.Bool, func()) {
 		}
 	}()
 	return isSignalled, func() { signal.Stop(signals); close(signals) }
+}
+
+// isCopy reports whether a signal is the copy that npm forwards when its process group is
+// signalled. firstAt starts empty.
+func isCopy(one os.Signal, firstAt map[os.Signal]time.Time, now time.Time) bool {
+	first, isRepeated := firstAt[one]
+	if !isRepeated {
+		firstAt[one] = now
+	}
+	return isRepeated && os.Getenv("npm_lifecycle_event") != "" && now.Sub(first) < copyTime
 }
 
 // waitForWorkers blocks until the workers that are running now have finished. It also stops any

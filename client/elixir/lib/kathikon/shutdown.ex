@@ -10,22 +10,34 @@ defmodule Kathikon.Shutdown do
 
   @signals {__MODULE__, :signals}
   @grace_began {__MODULE__, :grace_began}
+  # npm forwards its copy of a signal within this time.
+  @copy_ms 250
 
   # Starts to watch for SIGTERM. The program's other signal handlers still run.
   @spec watch() :: :ok
   def watch do
-    _ = System.trap_signal(:sigterm, __MODULE__, fn -> :persistent_term.put(@signals, signals() + 1) end)
+    _ = System.trap_signal(:sigterm, __MODULE__, &note_signal/0)
     :ok
   end
 
+  defp note_signal do
+    under_npm? = System.get_env("npm_lifecycle_event") != nil
+    :persistent_term.put(@signals, add_signal(signals(), System.monotonic_time(:millisecond), under_npm?))
+  end
+
+  # Returns the times of the first two signals, without the copy that npm forwards when its process group is signaled.
+  @spec add_signal([integer()], integer(), boolean()) :: [integer()]
+  def add_signal([first], now, true = _under_npm?) when now < first + @copy_ms, do: [first]
+  def add_signal(times, now, _under_npm?), do: Enum.take(times ++ [now], 2)
+
   @spec announced?() :: boolean()
-  def announced?, do: signals() > 0 or :persistent_term.get(@grace_began, nil) != nil
+  def announced?, do: signals() != [] or :persistent_term.get(@grace_began, nil) != nil
 
   # Returns whether a second SIGTERM has arrived.
   @spec forced?() :: boolean()
-  def forced?, do: signals() > 1
+  def forced?, do: length(signals()) > 1
 
-  defp signals, do: :persistent_term.get(@signals, 0)
+  defp signals, do: :persistent_term.get(@signals, [])
 
   # Returns the monotonic time in milliseconds at which the grace period began, or nil. The VM sends
   # no notification for System.stop/1, so workers poll this function.
