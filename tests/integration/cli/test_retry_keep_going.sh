@@ -77,7 +77,7 @@ id 27 25 24 23 22 21 >held.txt
 quietly xargs -a held.txt "$kathikon" cancel
 sed -n '/^jq /,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
 PATH=$build:$PATH quietly bash -eo pipefail retry.sh
-expect_ids said 27 25 24
+expect_ids said 25 27 24
 passed 'the merge runbook leaves expired jobs and their dependents'
 
 sed -n '/--dry-run .* |/,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
