@@ -199,9 +199,9 @@ static void read_until(struct fields *fields, enum job_format format, struct job
         unique->until = KTH_UNIQUE_SPAN;
         unique->span_ms = field_number(fields, UNIQUE_UNTIL, 1, KTH_DELAY_MS_MAX, 0);
     } else if (!parse_until(field_text(fields, UNIQUE_UNTIL, SIZE_MAX), unique)) {
+        /* The message offers no number, because Python and Ruby read numbers as seconds. */
         reject(fields, UNIQUE_UNTIL,
-               "expected \"start\", \"done\", a number of milliseconds, or a duration such as "
-               "\"10m\" (at most 10 years)");
+               "expected \"start\", \"done\", or a duration such as \"10m\" (at most 10 years)");
     }
 }
 

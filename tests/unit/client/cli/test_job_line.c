@@ -177,7 +177,7 @@ TEST(an_invalid_line_is_rejected_with_the_key_and_the_reason)
          "tags: expected at most 16 tags"},
         {"{\"worker\":\"w\",\"tags\":[\"\"]}", "tags: expected at most 16 tags of 1 to 64 bytes"},
         {"{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":\"later\"}",
-         "unique_until: expected \"start\", \"done\""},
+         "unique_until: expected \"start\", \"done\", or a duration"},
         {"{\"worker\":\"w\",\"unique_key\":\"k\",\"unique_until\":0}",
          "unique_until: expected an integer from 1"},
         {"{\"worker\":\"w\",\"meta_base64\":\"a\"}", "meta_base64: expected"},
