@@ -65,8 +65,8 @@ static void warn(const struct check *check)
     if (!has_warned) return;
     cli_message(
         "until such a node catches up, it still serves stale reads and backups to the removed "
-        "credentials; if they have leaked, stop that node or block its client and HTTP ports "
-        "(kathikon cluster status shows its progress)");
+        "credentials; if they have leaked, block its client and HTTP ports, or stop that node "
+        "if a majority remains (kathikon cluster status shows its progress)");
 }
 
 void revocation_check(const struct cli *cli, const struct kth_member_list *members)

@@ -90,7 +90,7 @@ class LaggingNodeTest(unittest.TestCase):
         with ThreadPoolExecutor(8) as pool:
             for done in pool.map(cluster.run, [f"user revoke app {self.token_id(old)}", "user delete sam"]):
                 self.assertEqual((done.returncode, done.stdout), (0, ""))
-                self.assertRegex(done.stderr, r"(?s)node 3 (has not|may not have) applied the change.*stop that node")
+                self.assertRegex(done.stderr, r"(?s)node 3 (has not|may not have) applied the change.*stop that node if a majority remains")
             cluster.output("user set sam cluster")
             cluster.call("DELETE", f"users/admin/tokens/{self.token_id(own)}", token=own, node=third)
             attempts = [pool.submit(enqueue, BRIEFLY) for enqueue in revoked]
