@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import {Buffer} from "node:buffer";
 import {execFileSync, spawnSync} from "node:child_process";
 import dns from "node:dns";
+import {once} from "node:events";
 import fs from "node:fs";
 import {createServer as createSecureServer} from "node:https";
 import {createServer} from "node:net";
@@ -165,11 +166,14 @@ test("a hanging lookup is shared, blocks no other address, and gives way to the 
 });
 
 test("after a timeout, a name's next address is tried first", async (t) => {
-  const node = await fakeNode(t);
-  const port = Number(new URL(node.url).port);
-  let isAccepted = false;
+  let node, port, isAccepted = false;
   const frozen = createServer((socket) => (isAccepted = socket.on("error", () => undefined).resume()));
-  await new Promise((resolve) => frozen.listen(port, "127.0.0.2", resolve));
+  // A port that is free on the node's address may be in use on the other address.
+  for (let tries = 1; !frozen.listening; tries++) {
+    node = await fakeNode(t);
+    port = Number(new URL(node.url).port);
+    await once(frozen.listen(port, "127.0.0.2"), "listening").catch((error) => assert.ok(tries < 100, error));
+  }
   t.after(() => frozen.close());
   t.mock.method(dns, "lookup", (host, options, done) => setTimeout(done, 0, null, ["127.0.0.2", "127.0.0.1"].map((address) => ({address, family: 4}))));
   const client = clientOf(t, [{url: `both.test:${port}`}]);

@@ -45,9 +45,11 @@ class BrowserTest(unittest.TestCase):
             BrowserTest.browser = open_browser()
             BrowserTest.browser.set_script_timeout(WAIT_S)
             atexit.register(BrowserTest.browser.quit)
-        # The previous class's page keeps polling, and may log errors that only that class expects.
-        cls.browser.get("about:blank")
-        cls.browser.get_log("browser")
+
+    def setUp(self):
+        """Closes the previous test's page, which keeps polling, and may log errors that only that test expects."""
+        self.browser.get("about:blank")
+        self.browser.get_log("browser")
 
     def tearDown(self):
         """Fails if the console shows a script error, a content security policy violation or a failed request."""

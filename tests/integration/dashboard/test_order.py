@@ -20,8 +20,8 @@ RECORD = """const real = fetch;
 
 class OrderTest(BrowserTest):
     def setUp(self):
+        super().setUp()
         self.queue = "order-" + secrets.token_hex(4)
-        self.addCleanup(self.browser.get, "about:blank")
 
     def enqueue(self, **options):
         return ask(DESK, "POST", "jobs", {"worker": "post", "queue": self.queue, **options})["id"]

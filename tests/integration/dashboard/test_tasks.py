@@ -91,7 +91,7 @@ class TasksTest(BrowserTest):
         run_traffic()
 
     def setUp(self):
-        self.addCleanup(self.browser.get, "about:blank")
+        super().setUp()
         self.screen(1440, "light")
         for node in NODES.values():
             self.until(lambda node=node: sum(task["current"]["failed"] for task in ask(node, "GET", "tasks")["tasks"]) == 149)

@@ -106,6 +106,23 @@ func resolveTo(t *testing.T, ips ...string) {
 	t.Cleanup(func() { net.DefaultResolver = original })
 }
 
+// listenOnBothAddresses listens on the same port of 127.0.0.1 and 127.0.0.2, and returns the listeners and the port. It tries several
+// ports, because a port that is free on the first address may be in use on the second.
+func listenOnBothAddresses(t *testing.T) ([]net.Listener, string) {
+	for tries := 1; ; tries++ {
+		first := must(net.Listen("tcp", "127.0.0.1:0"))
+		_, port, _ := net.SplitHostPort(first.Addr().String())
+		second, err := net.Listen("tcp", "127.0.0.2:"+port)
+		if err == nil {
+			return []net.Listener{first, second}, port
+		}
+		_ = first.Close()
+		if tries == 100 {
+			t.Fatal(err)
+		}
+	}
+}
+
 // leavesAddress checks that two calls meet the fault only once, although its address has idle connections.
 func leavesAddress(t *testing.T, fault http.HandlerFunc) {
 	resolveTo(t, "127.0.0.1", "127.0.0.2")
@@ -131,9 +148,8 @@ func leavesAddress(t *testing.T, fault http.HandlerFunc) {
 		made(w, r)
 	})}
 	defer node.Close()
-	first := must(net.Listen("tcp", "127.0.0.1:0"))
-	_, port, _ := net.SplitHostPort(first.Addr().String())
-	for _, listener := range []net.Listener{first, must(net.Listen("tcp", "127.0.0.2:"+port))} {
+	listeners, port := listenOnBothAddresses(t)
+	for _, listener := range listeners {
 		go func(listener net.Listener) { _ = node.Serve(listener) }(listener)
 	}
 	client := clientOf(t, kathikon.Config{URL: "http://two.test.:" + port, Timeout: hang})
