@@ -6,6 +6,9 @@
 #
 # The stalest check runs first. A check that has passed on this code is skipped, so an interrupted run resumes. If MINUTES is set,
 # no check starts after that many minutes.
+#
+# A check that omits a part has not passed, so the next run repeats it. If the check prints "MISSING: ", it fails, as in CI. If it
+# prints "SKIPPED: " for a part that cannot be installed, it is recorded as COMMIT-skipped.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 list=tests/slow.txt
@@ -25,14 +28,15 @@ has_command() {
   grep -qxF -- "$2" <(git show "$1:$list" 2>/dev/null | sed -E 's/^([^ ]+ +){2}//')
 }
 
-# age COMMIT COMMAND: prints how many commits separate it from HEAD, which is 0 only if the code and the command are the same.
+# age RECORD COMMAND: prints how many commits separate the record from HEAD, which is 0 only for a pass of the same code and command.
 age() {
-  if ! git rev-parse -q --verify "$1^{commit}" >/dev/null 2>&1; then
+  local commit=${1%-skipped}
+  if ! git rev-parse -q --verify "$commit^{commit}" >/dev/null 2>&1; then
     echo "$never"
-  elif git diff --quiet "$1" HEAD -- . ":!$list"; then
-    if has_command "$@"; then echo 0; else echo 1; fi
+  elif git diff --quiet "$commit" HEAD -- . ":!$list"; then
+    if [ "$commit" = "$1" ] && has_command "$@"; then echo 0; else echo 1; fi
   else
-    git rev-list --count "$1...HEAD"
+    git rev-list --count "$commit...HEAD"
   fi
 }
 
@@ -51,7 +55,7 @@ check_out() {
   } && git -C "$tree" checkout -q --force --detach "$head" && git -C "$tree" clean -qfd
 }
 
-# run_check NAME COMMAND: runs the command in the checkout, and records a pass.
+# run_check NAME COMMAND: runs the command in the checkout, and records the result unless it fails. Sets skips to the omitted parts.
 run_check() {
   local patch=$directory/$1.patch code
   has_command "$head" "$2" || die "the command of $1 has changed; commit $list first"
@@ -62,7 +66,9 @@ run_check() {
   # A check may write sources, such as a fuzzer's failing input or the new seed of a plant.
   git -C "$tree" add --all && git -C "$tree" diff --cached --binary >"$patch"
   if [ -s "$patch" ]; then notes+=("$1 changed files; to keep the changes, run: git apply $patch"); else rm -f "$patch"; fi
-  [ "$code" -eq 0 ] && sed -i -E "s/^($1 +)[^ ]+ +/\1${head:0:12}  /" "$list"
+  skips=$(grep -aE '^(SKIPPED|MISSING): ' "$directory/$1.log" | sort -u)
+  [ -z "$skips" ] || notes+=("$1 has not passed, because it omitted these parts:" "$skips")
+  [ "$code" -eq 0 ] && ! grep -q '^MISSING: ' <<<"$skips" && sed -i -E "s/^($1 +)[^ ]+ +/\1${head:0:12}${skips:+-skipped}  /" "$list"
 }
 
 if [ "${1:-}" = --stale ]; then
@@ -98,17 +104,12 @@ for row in "${rows[@]}"; do
     skipped=$((skipped + 1))
     notes+=("$name is left for the next run")
   elif run_check "$name" "$command"; then
-    if skips=$(grep -aE '^(SKIPPED|MISSING): ' "$directory/$name.log" | sort -u); then
-      skipped=$((skipped + 1))
-      notes+=("$name has passed, except for these parts:" "$skips")
-    else
-      passed=$((passed + 1))
-    fi
+    if [ -n "$skips" ]; then skipped=$((skipped + 1)); else passed=$((passed + 1)); fi
   else
     failed=$((failed + 1))
     notes+=("FAILED: $name (see $directory/$name.log)" "  to repeat: make check-slow ONLY=$name")
   fi
 done
-git diff --quiet HEAD -- "$list" || notes+=("Commit $list, which records the passes.")
+git diff --quiet HEAD -- "$list" || notes+=("Commit $list, which records the results.")
 printf '%s\n' "${notes[@]}" "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ]

@@ -47,15 +47,29 @@ passed "a changed command runs again, and a git hook's variables reach neither a
 
 echo more >>code
 for _ in {1..75}; do commit; done
-echo 'echo "SKIPPED: a part"' >"$HOME/first"
 succeeds tests/slow.sh build/slow first
-expect_text "$out" '0 passed, 0 failed, 1 skipped'
 expect_ran first
 succeeds tests/slow.sh --stale
 expect_text "$out" 'run make check-slow: recent second'
 fails tests/slow.sh build/slow third
 expect_text "$out" "there is no check 'third'"
 passed 'new commits make the checks stale again'
+
+echo 'echo "MISSING: a program"' >"$HOME/second"
+fails tests/slow.sh build/slow second
+expect_text "$out" '0 passed, 1 failed, 0 skipped'
+git diff -U0 tests/slow.txt | matches '^+second' && fail 'a check with a missing part is recorded'
+echo 'echo "SKIPPED: a part"' >"$HOME/second"
+succeeds tests/slow.sh build/slow second
+expect_text "$out" '0 passed, 0 failed, 1 skipped'
+expect_text tests/slow.txt '-skipped  ./check second'
+succeeds tests/slow.sh build/slow
+expect_ran 'second second recent second'
+rm "$HOME/second"
+succeeds tests/slow.sh build/slow
+succeeds tests/slow.sh build/slow
+expect_ran second
+passed 'a missing part fails a check, a skipped part is recorded, and either check runs again until it passes'
 
 cd "$root" || exit 1
 make -pq help >"$scratch/rules"

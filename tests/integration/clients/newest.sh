@@ -5,7 +5,7 @@
 #   tests/integration/clients/newest.sh DIRECTORY [LANGUAGE...]
 #
 # DIRECTORY has one conda environment for each language. A missing environment is created, and an existing one is updated.
-# conda-forge has no Rails. To include the Rails tests, run `DIRECTORY/ruby/bin/gem install rails sqlite3` after the first run.
+# conda-forge has no Rails, so its tests are skipped. To include them, run `DIRECTORY/ruby/bin/gem install rails sqlite3` after the first run.
 set -uo pipefail
 declare -A packages=([python]='python django pytest' [javascript]='nodejs bun deno' [ruby]=ruby [go]=go-nocgo [elixir]=elixir)
 declare -A versions=([python]='python3 --version' [javascript]='node --version' [ruby]='ruby --version' [go]='go version'
@@ -42,7 +42,7 @@ run_tests() (
   [ "$1" != go ] || export CGO_ENABLED=1 CC=gcc # The race detector needs cgo, here with the system's compiler.
   [ -x "$directory/$1/bin/${versions[$1]%% *}" ] || die "$directory/$1 has no ${versions[$1]%% *}: remove that directory"
   echo "== $1: $(${versions[$1]})"
-  "tests/integration/clients/test_client_$1.sh" || status=1
+  "tests/integration/clients/test_client_$1.sh" | sed -u 's/^MISSING: Rails /SKIPPED: Rails /' || status=1
   tests/integration/workers/test_workers.sh --runtime "$1" || status=1
   [ "$1" != python ] || tests/integration/clients/test_client_python.sh django_tasks || status=1
   [ "$1" != python ] || tests/integration/compat/test_behavior.sh python/django_tasks || status=1

@@ -90,7 +90,8 @@ static int fuse_start(void **state)
     while (!is_mounted(fuse)) {
         int status = 0;
         if (waitpid(fuse->child, &status, WNOHANG) != 0) {
-            fuse->lacks_program = WIFEXITED(status) && WEXITSTATUS(status) == 127;
+            fuse->lacks_program =
+                WIFEXITED(status) && WEXITSTATUS(status) == 127 && access("/dev/fuse", W_OK) == 0;
             fuse->child = 0;
             return 0;
         }
