@@ -98,6 +98,16 @@ passed 'exit codes, events and files are those that the pages explain'
 
 # ---- make install ----
 
+# steps_of GOAL...: prints the files that these goals would compile, link or generate in an empty build directory.
+steps_of() {
+  env -u MAKEFLAGS make -n V=0 VARIANT=release BUILD=build/empty "$@" | sed -nE "s/^printf '.*' (CC|AR|LINK|MAN) //p" | sort
+}
+steps_of >"$scratch/steps"
+expect_text "$scratch/steps" libkathikon.a
+steps_of install | diff "$scratch/steps" - || fail 'make install builds more than make does'
+diff <(steps_of build/empty/release/kathikon{,d}) <(steps_of run) || fail 'make run builds more than the programs'
+passed 'make builds all that make install needs, and make run builds only the programs'
+
 # Use a relative path, because make cannot handle a space in a path.
 env -u MAKEFLAGS make -s install "BUILD=$(realpath --relative-to=. "${build%/*}")" "VARIANT=${build##*/}" DESTDIR="$scratch/root" PREFIX=/opt/kathikon >"$scratch/out" 2>&1 ||
   fail "make install: $(cat "$scratch/out")"
