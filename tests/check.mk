@@ -169,8 +169,8 @@ $(call passed,web_apps): $(PROGRAMS)
 # through the system headers that they include.
 $(BUILD)/system-headers: $(PROGRAMS)
 	@grep -rh --include='*.[ch]' '^#include <' raft_fsm rpc node client | LC_ALL=C sort -u > $@
-$(call passed,new_machine): Makefile $(BUILD)/system-headers \
-  $(sort $(call texts,deploy tests/support/debian-mirror tests/integration/shell tests/integration/packaging/new_machine_check.sh))
+$(call passed,new_machine): Makefile $(BUILD)/system-headers $(wildcard .github/workflows/*) $(sort $(call texts,deploy \
+  tests/support/debian-mirror tests/integration/shell $(addprefix tests/integration/packaging/,new_machine_check.sh workflow.sh)))
 ifeq ($(shell id -u),0)
 	@$(TEST) -t 3600 $@ $(UNLESS_PASSED) tests/integration/packaging/new_machine_check.sh make run VARIANT_CFLAGS=-O0 WARN=
 else
@@ -188,7 +188,7 @@ $(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(
 $(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
   $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/* \
-  tests/support/skips)
+  tests/support/skips .github/workflows/*)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
 $(B)/logs/tests/integration/http/test_http_cluster.sh.log: tests/integration/harness/harness.py
 $(B)/logs/tests/integration/http/test_http_api.sh.log: rpc/api/README.md docs/reference/http.md

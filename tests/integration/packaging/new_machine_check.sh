@@ -2,30 +2,33 @@
 # Runs a user's first command on a fresh Debian system that has make and git but no compiler. `make check` includes this
 # test when run as root.
 #
-#   tests/integration/packaging/new_machine_check.sh [-s SUITE] [-u USER] [-a] [COMMAND...]
+#   tests/integration/packaging/new_machine_check.sh [-s SUITE] [-u USER] [-a] [-w | COMMAND...]
 #
 # SUITE defaults to bookworm. -u creates USER with sudo permission and runs as that user instead of root. -a uses a source
-# archive without .git. COMMAND defaults to `make run`.
+# archive without .git. -w runs the commands of the GitHub Actions workflow. COMMAND defaults to `make run`.
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 # shellcheck source=tests/integration/shell/debian.sh
 . "$root/tests/integration/shell/debian.sh"
 own_namespaces "$@"
 # shellcheck source=tests/integration/shell/common.sh
 . "$root/tests/integration/shell/common.sh"
+# shellcheck source=tests/integration/packaging/workflow.sh
+. "$root/tests/integration/packaging/workflow.sh"
 trap systems_end EXIT
 cd "$root" || exit 1
 
-suite=bookworm user=root archive=
-while getopts s:u:a option; do
+suite=bookworm user=root archive='' command=(make run)
+while getopts s:u:aw option; do
   case $option in
   s) suite=$OPTARG ;;
   u) user=$OPTARG ;;
   a) archive=1 ;;
-  *) fail 'it takes -s SUITE, -u USER, -a and a command' ;;
+  w) command=(sh -ec "$(workflow_commands)") ;;
+  *) fail 'it takes -s SUITE, -u USER, -a, and -w or a command' ;;
   esac
 done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || set -- make run
+[ $# -gt 0 ] || set -- "${command[@]}"
 
 # source_to DIRECTORY: creates a clone with the current contents of this tree.
 source_to() {
@@ -44,7 +47,7 @@ type_in() {
     bash -c 'cd && cd kathikon && exec "$@"' type_in "$@"
 }
 
-system_base "$suite" make,git,ca-certificates,sudo
+system_base "$suite" "$(workflow_packages),sudo"
 system_new new "$base"
 packages_take new "$suite"
 home=/root
@@ -71,7 +74,7 @@ if [ "$code" -ne 0 ]; then
   find "$scratch/new$home/kathikon" -name '*.failed' -exec tail -v -n 60 {} +
   fail "$*, by $user, ended with $code after $took s: $(tail -n 40 "$scratch/out")"
 fi
-if [ "$1 ${2:-}" = 'make run' ]; then expect_text "$scratch/out" 'nothing lost'; fi
+if [[ $* == *'make run'* ]]; then expect_text "$scratch/out" 'nothing lost'; fi
 grep -aE '^(SKIPPED|MISSING): ' "$scratch/out"
 packages_keep new "$suite"
 passed "$suite: $*, by $user, as the first command ($took s)"
