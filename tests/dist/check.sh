@@ -5,7 +5,7 @@
 set -euo pipefail
 dist=$(realpath "$1")
 cd "$(dirname "$0")/../.."
-for test in tests/integration/packaging/test_{dist,server_packages}.sh tests/dist/{contents,cluster,install,relay,push}.sh; do
+for test in tests/integration/packaging/test_{dist,server_packages}.sh tests/dist/{registries,contents,cluster,install,relay,push}.sh; do
   echo "== $test"
   "$test" "$dist"
 done

@@ -6,6 +6,7 @@
 # shellcheck source=tests/integration/packaging/contents.sh
 . "$root/tests/integration/packaging/contents.sh"
 typescript=$("$root/tests/support/environment" locked "$root/tests/lint/typescript") || fail 'cannot install TypeScript 5'
+find_npm_12
 export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'
 export PIP_NO_INDEX=1 npm_config_offline=true # what asks a registry fails, as without a network
@@ -53,7 +54,7 @@ git -C "$scratch/tree" status --porcelain --ignored | grep -v __pycache__ && fai
 
 # runs_javascript DIRECTORY PACKAGE: installs the package in the directory, and has a worker run a job.
 runs_javascript() {
-  mkdir "$scratch/$1"
+  mkdir -p "$scratch/$1"
   echo '{"private": true, "type": "module"}' >"$scratch/$1/package.json"
   cat >"$scratch/$1/add.js" <<'PROGRAM'
 import {Client} from "kathikon";
@@ -66,13 +67,16 @@ worker.stop();
 await running;
 PROGRAM
   (cd "$scratch/$1" && npm install "$2" && node add.js) >"$scratch/said" 2>&1 || fail "$2: $(cat "$scratch/said")"
-  passed "npm install $2"
+  passed "npm install $2 in $1"
 }
 
 (cd "$scratch" && quietly npm pack --silent "$scratch/tree/client/javascript") || exit 1
 runs_javascript archive "$(echo "$scratch"/kathikon-*.tgz)"
 runs_javascript git "git+file://$scratch/tree"
 [ ! -e "$scratch/git/node_modules/kathikon/raft_fsm" ] || fail 'npm installs the whole tree'
+mkdir "$scratch/npm_12"
+grep -F '>>.npmrc' "$root/client/javascript/README.md" | env -C "$scratch/npm_12" sh || fail 'the README has no setting for npm 12'
+PATH=$npm_12:$PATH runs_javascript npm_12 "git+file://$scratch/tree"
 
 # test_dist.sh checks the packages of a release in the same way.
 for package in "$scratch"/kathikon-*.{tar.gz,tgz} "$scratch/tree/client/elixir/mix.exs"; do expect_no_tests "$package"; done

@@ -21,3 +21,19 @@ expect_no_tests() {
   [[ $files == *LICENSE* ]] || fail "$1 is incomplete: $files"
   ! grep -E '(^|[/_])tests?/|(^|/)test_|[._]test\.' <<<"$files" || fail "$1 contains the tests above"
 }
+
+# expect_publishable ARCHIVE: fails the test if npm would reject the package. A dry run does not notice a private manifest.
+expect_publishable() {
+  tar -xOf "$1" package/package.json | jq -e '.private | not' >/dev/null || fail "$1 is private"
+  quietly npm publish --dry-run --offline --tag next "$1"
+}
+
+# find_npm_12: sets npm_12 to the directories of npm 12 and of a Node.js that it supports, for the front of the PATH.
+find_npm_12() {
+  local node npm
+  # shellcheck disable=SC2154 # common.sh sets $root.
+  node=$("$root/tests/support/environment" conda nodejs=26) || fail 'cannot install Node.js'
+  npm=$(PATH=$node/bin:$PATH "$root/tests/support/environment" npm npm@12) || fail 'cannot install npm 12'
+  # shellcheck disable=SC2034 # The tests read npm_12.
+  npm_12=$npm/node_modules/.bin:$node/bin
+}

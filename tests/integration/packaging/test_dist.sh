@@ -32,6 +32,17 @@ passed 'a release is complete, and its sums hold'
 for file in "$dist"/kathikon-{*.{whl,tgz,gem},{elixir,go}-*.tar.gz}; do expect_no_tests "$file"; done
 passed 'the language packages contain no tests'
 
+# tests/dist/registries.sh runs the checks whose tools CI lacks.
+tar -xOf "$dist"/kathikon-*.tgz package/package.json | cmp - <(git show HEAD:client/javascript/package.json) ||
+  fail "npm's archive does not have the manifest of client/javascript"
+expect_publishable "$dist"/kathikon-*.tgz
+mkdir "$scratch/gem"
+quietly env -C "$scratch/gem" ruby -rfileutils -rrubygems/package \
+  -e 'gem = Gem::Package.new(ARGV[0]); gem.extract_files("."); gem.spec.validate' "$(realpath "$dist"/*.gem)"
+quietly env -C "$scratch" GOPROXY="file://$(realpath "$dist/goproxy")" GOSUMDB=off GOFLAGS=-modcacherw GOMODCACHE="$scratch/modules" \
+  go mod download "kathikon.example/kathikon.git/client/go@v${version/\~/-}"
+passed 'npm, RubyGems and Go accept their packages'
+
 tar -xzOf "$dist/helm/kathikon-chart-${version/\~/-}.tgz" kathikon/monitoring/alerts.yaml >"$scratch/alerts" || fail 'the chart has no alert rules'
 git show HEAD:deploy/monitoring/alerts.yaml | cmp - "$scratch/alerts" || fail "the chart's alert rules are not those of deploy/monitoring"
 tar -xzOf "$dist/helm/kathikon-chart-${version/\~/-}.tgz" kathikon/LICENSE | cmp - LICENSE || fail 'the chart has no license'
@@ -149,7 +160,7 @@ passed 'the Elixir package enqueues a job and gets its result'
 
 cd "$scratch/elsewhere" || exit 1
 quietly /usr/bin/python3 -m zipfile --extract "$(find "$dist/goproxy" -name '*.zip')" module
-for readme in "$scratch"/python/lib/python3*/site-packages/kathikon-*/METADATA node_modules/kathikon/{.,client/javascript}/README.md \
+for readme in "$scratch"/python/lib/python3*/site-packages/kathikon-*/METADATA node_modules/kathikon/README.md \
   "$GEM_HOME"/gems/kathikon-*/README.md kathikon-{go,elixir}-"$version"/README.md "$(find module -name README.md)"; do
   # shellcheck disable=SC2016 # The backticks are Markdown.
   pages=$(grep -oP '`\Kdocs/[^`]+\.md(?=`)' "$readme") || fail "$readme does not refer to the manual"
