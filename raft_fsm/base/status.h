@@ -50,9 +50,9 @@
 
 /* The result of a call: KTH_OK or an error code. */
 enum kth_status {
-#define X(name, number, text) KTH_##name = number,
-    KTH_STATUS_MAP(X)
-#undef X
+#define KTH_ENUMERATOR(name, number, text) KTH_##name = number,
+    KTH_STATUS_MAP(KTH_ENUMERATOR)
+#undef KTH_ENUMERATOR
 };
 
 /* Returns an English description of @status. The string is static and never NULL. This function is

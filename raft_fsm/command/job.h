@@ -27,9 +27,9 @@
     X(DISCARDED, 7, "discarded")
 
 enum kth_job_state {
-#define X(name, number, text) KTH_JOB_##name = number,
-    KTH_JOB_STATE_MAP(X)
-#undef X
+#define KTH_ENUMERATOR(name, number, text) KTH_JOB_##name = number,
+    KTH_JOB_STATE_MAP(KTH_ENUMERATOR)
+#undef KTH_ENUMERATOR
 };
 
 #define KTH_JOB_STATE_COUNT 8 /* Size of an array indexed by state. Index 0 is unused. */
@@ -53,9 +53,9 @@ enum kth_job_state {
     X(EXPIRED, 14, "expired")
 
 enum kth_job_event {
-#define X(name, number, text) KTH_EVENT_##name = number,
-    KTH_JOB_EVENT_MAP(X)
-#undef X
+#define KTH_ENUMERATOR(name, number, text) KTH_EVENT_##name = number,
+    KTH_JOB_EVENT_MAP(KTH_ENUMERATOR)
+#undef KTH_ENUMERATOR
 };
 
 /* Returns the name of a job state or event, such as "available" or "claimed". Returns "unknown" for
