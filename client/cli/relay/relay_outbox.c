@@ -1,6 +1,7 @@
 #include "client/cli/relay/relay_outbox.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "rpc/client/os.h"
 
@@ -79,6 +80,20 @@ static void access_check(struct relay_outbox *outbox)
     if (access == RELAY_ACCESS_SOME && is_new) relay_log(RELAY_ROWS_HIDDEN, "why=" HIDES_SOME);
 }
 
+/* Marks the rows that the last round has delivered. Sending such a row again would repeat its job
+ * once the cluster has forgotten the id. */
+static void delivered_mark(struct relay_outbox *outbox)
+{
+    const struct relay_row_name *name = outbox->delivered;
+    const struct relay_row_name *end = name + outbox->delivered_count;
+    for (size_t i = 0; i < outbox->db.count; i++) {
+        struct relay_row *row = &outbox->db.rows[i];
+        while (name < end && name->seq < row->seq)
+            name++;
+        row->is_delivered = name < end && name->seq == row->seq && strcmp(name->id, row->id) == 0;
+    }
+}
+
 static enum kth_status outbox_take(void *context, bool all, const struct relay_held *held,
                                    struct relay_round *round_out, struct error *err)
 {
@@ -93,6 +108,7 @@ static enum kth_status outbox_take(void *context, bool all, const struct relay_h
     if (status == KTH_OK && first != 0) status = relay_db_take(db, &scan, err);
     if (status == KTH_ERR_FORMAT) return reject_unreadable(db, scan.from, round_out, err);
     if (status != KTH_OK) return status;
+    delivered_mark(outbox);
     relay_watermark_observe(&outbox->mark, first,
                             db->count > 0 ? db->rows[db->count - 1].seq : first);
     *round_out = (struct relay_round){.rows = db->rows,
@@ -117,14 +133,23 @@ static enum kth_status outbox_settle(void *context, const struct relay_outcome *
     struct relay_db *db = &outbox->db;
     uint64_t seqs[RELAY_ROWS_MAX];
     size_t count = 0;
-    for (size_t i = 0; i < db->count; i++) {
-        if (outcomes[i].fate != RELAY_RETRY) seqs[count++] = db->rows[i].seq;
+    size_t delivered = 0;
+    if (db->count > 0) outbox->delivered_count = 0;
+    for (size_t i = 0; outbox->access != RELAY_ACCESS_ALL && i < db->count; i++) {
+        if (outcomes[i].fate == RELAY_RETRY) continue;
+        seqs[count++] = db->rows[i].seq;
+        if (outcomes[i].fate == RELAY_REJECTED) continue;
+        struct relay_row_name *name = &outbox->delivered[delivered++];
+        name->seq = db->rows[i].seq;
+        (void)snprintf(name->id, sizeof(name->id), "%s", db->rows[i].id);
     }
     enum kth_status status = relay_db_settle(db, outcomes, err);
-    if (status != KTH_OK || count == 0 || outbox->access == RELAY_ACCESS_ALL) return status;
+    if (status != KTH_OK || count == 0) return status;
     /* The DELETE's row count cannot tell a protected row from one that another session deleted. */
     size_t kept = relay_db_count(db, seqs, count);
-    if (kept > 0) relay_log_throttled(RELAY_ROWS_HIDDEN, "rows=%zu why=" KEEPS_ROWS, kept);
+    if (kept == 0) return KTH_OK;
+    outbox->delivered_count = delivered;
+    relay_log_throttled(RELAY_ROWS_HIDDEN, "rows=%zu why=" KEEPS_ROWS, kept);
     return kept < count ? KTH_OK : error_set(err, KTH_ERR_REFUSED, KEEPS_ROWS);
 }
 

@@ -20,6 +20,7 @@ struct relay_row {
     const char *priority;
     const char *run_at;   /* Milliseconds since 1970, "infinity", or "" if not set. */
     struct slice options; /* Empty if not set. */
+    bool is_delivered;    /* An earlier round has delivered the row, but could not delete it. */
 };
 
 /* Fills @job_out, which points into @row and @line, and returns the status. After KTH_OK the caller

@@ -181,6 +181,10 @@ static void row_read(struct sending *sending, const struct relay_row *row, size_
 {
     struct error err = {.status = KTH_OK, .text = ""};
     size_t at = sending->count;
+    if (row->is_delivered) {
+        outcome_set(&sending->outcomes[place], RELAY_KNOWN, "");
+        return;
+    }
     enum kth_status status = relay_row_job(row, &sending->lines[at], &sending->jobs[at], &err);
     enum relay_fate fate = status == KTH_OK ? RELAY_RETRY : fate_of(status);
     outcome_set(&sending->outcomes[place], fate, err.text);

@@ -72,9 +72,11 @@ within 30 has 1 'deletes WHERE last_value >= 5' || fail "the relay does not try 
 sleep 1
 # A slow machine only raises this limit.
 (($(sql 'SELECT last_value FROM deletes') <= 10 + SECONDS - began)) || fail 'the relay does not back off'
+stop_node node # The relay must not send the row again, so it needs no cluster to finish.
 quietly sql 'ALTER POLICY counts ON kathikon_outbox USING (true)'
 within 30 contains kept.log new=1 || fail "the relay does not recover: $(cat kept.log)"
 wait "$relay" || fail "$(cat kept.log)"
+start_node node
 expect_text kept.log 'rows=1 why=row-level security keeps the relay from deleting'
 
 # The relay's DELETE also removes nothing if a user deletes the row first.
