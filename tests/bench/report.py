@@ -430,7 +430,7 @@ def latency_rows(lines: dict) -> dict[str, list[str]]:
                                ("sqs-send-share", "Signed SQS sends", "% of the rate over HTTP"),
                                ("sqs-mixed-share", "SQS batches of ten", "% of the end-to-end rate"),
                                ("deep-share", "End-to-end rate with a million waiting jobs", "% of the rate with a thousand"),
-                               ("deep-memory", "Memory per waiting job", " bytes"),
+                               ("deep-memory", "Resident memory per waiting job", " bytes"),
                                ("restart", "Restart of a node with a million jobs", " ms")):
         if (OURS, phase) in lines:
             rows[label] = [f"{median(lines[OURS, phase], 'value'):,.0f}{unit}"]
