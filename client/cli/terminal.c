@@ -168,12 +168,12 @@ bool terminal_write(struct kth_bytes bytes)
     const uint8_t *in = bytes.data;
     if (output_columns() == 0) return fwrite(in, 1, bytes.size, stdout) == bytes.size;
     for (size_t at = 0; at < bytes.size;) {
-        char escape[ESCAPE_SIZE];
         uint32_t point = 0;
         size_t length = character_read(in + at, bytes.size - at, &point);
         bool is_layout = point == '\t' || point == '\n' ||
                          (point == '\r' && at + 1 < bytes.size && in[at + 1] == '\n');
         if (length == 0 || (is_control(point) && !is_layout)) {
+            char escape[ESCAPE_SIZE];
             (void)fwrite(escape, 1, escape_write(point, length, escape), stdout);
         } else {
             (void)fwrite(in + at, 1, length, stdout);
