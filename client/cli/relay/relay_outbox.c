@@ -88,8 +88,9 @@ static void delivered_mark(struct relay_outbox *outbox)
     const struct relay_row_name *end = name + outbox->delivered_count;
     for (size_t i = 0; i < outbox->db.count; i++) {
         struct relay_row *row = &outbox->db.rows[i];
-        while (name < end && name->seq < row->seq)
+        while (name < end && name->seq < row->seq) {
             name++;
+        }
         row->is_delivered = name < end && name->seq == row->seq && strcmp(name->id, row->id) == 0;
     }
 }

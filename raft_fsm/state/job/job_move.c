@@ -75,6 +75,12 @@ static void session_remove(struct fsm *fsm, uint32_t slot, const struct job *job
     }
 }
 
+/* Returns what @job adds to its queue's count of dependents. */
+static uint32_t dependent_count(const struct job *job)
+{
+    return job->state == KTH_JOB_SCHEDULED && job_has_dependencies(job) ? 1 : 0;
+}
+
 static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     fsm_step(fsm, FSM_MOVE_STEPS);
@@ -86,7 +92,7 @@ static void index_add(struct fsm *fsm, uint32_t slot, const struct job *job)
         idle_queue_job_added(fsm, job->queue);
         fsm->counts[job->state]++;
         queue->counts[job->state]++;
-        if (job->state == KTH_JOB_SCHEDULED && job_has_dependencies(job)) queue->dependents++;
+        queue->dependents += dependent_count(job);
         if (job_may_be_message(job)) messages_add(fsm, slot, job);
         if (job_is_due_retry(job)) due_retries_add(fsm, slot, job);
         if (!job_is_claimable(job)) {
@@ -123,7 +129,7 @@ static void index_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
         struct slot_links links = job_state_links(&fsm->jobs);
         fsm->counts[job->state]--;
         queue->counts[job->state]--;
-        if (job->state == KTH_JOB_SCHEDULED && job_has_dependencies(job)) queue->dependents--;
+        queue->dependents -= dependent_count(job);
         if (job_may_be_message(job)) messages_remove(fsm, slot, job);
         if (job_is_due_retry(job)) due_retries_remove(fsm, slot, job);
         if (!job_is_claimable(job)) {
