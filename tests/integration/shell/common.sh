@@ -157,11 +157,12 @@ pick_port() {
 declare -A node_pid node_address node_http
 
 # start_node NAME [FLAG...]: starts or restarts $kathikond, appends its log to $scratch/NAME.log, and sets node_pid[NAME].
-# If $scratch/NAME.conf exists, as it does for the nodes of cluster.sh, the node uses that file, and the function returns at once.
+# If $scratch/NAME.conf exists, as it does for the nodes of cluster.sh, the node uses that file, and the function waits until the node
+# listens or exits.
 # Any other node gets the data directory $scratch/NAME and a free port, unless the flags override them. The function waits until that
 # node listens, sets node_address[NAME] and node_http[NAME] to its HOST:PORT, and points KATHIKON_NODES to it.
 start_node() {
-  local name=$1 path=$scratch/$1 defaults=(--config "$scratch/$1.conf") port log_size
+  local name=$1 path=$scratch/$1 defaults=(--config "$scratch/$1.conf") has_started=read_node_ports port log_size
   local -x "$mark=1"
   if [ ! -e "$path.conf" ]; then
     [ -n "${node_address[$name]:-}" ] || { pick_port && node_address[$name]=127.0.0.1:$port; }
@@ -170,9 +171,14 @@ start_node() {
   log_size=$(stat -c %s "$path.log" 2>/dev/null)
   "$kathikond" "${defaults[@]}" "${@:2}" 2>>"$path.log" &
   node_pid[$name]=$!
-  [ ! -e "$path.conf" ] || return 0
-  within 30 read_node_ports "$name" "${log_size:-0}" || fail "node $name does not start: $(tail -n 20 "$path.log")"
-  export KATHIKON_NODES=${node_address[$name]}
+  [ ! -e "$path.conf" ] || has_started=listens_or_has_exited
+  within 30 "$has_started" "$name" "${log_size:-0}" || fail "node $name does not start: $(tail -n 20 "$path.log")"
+  [ -e "$path.conf" ] || export KATHIKON_NODES=${node_address[$name]}
+}
+
+# listens_or_has_exited NAME OFFSET: succeeds once the node has logged its ports after that offset, or has exited.
+listens_or_has_exited() {
+  ! kill -0 "${node_pid[$1]}" 2>/dev/null || [[ $(tail -c "+$(($2 + 1))" "$scratch/$1.log" 2>/dev/null) == *'event=ready '* ]]
 }
 
 # read_node_ports NAME OFFSET: succeeds once the node has logged its ports after that offset. Fails the test if the node has exited.
