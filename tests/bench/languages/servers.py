@@ -1,8 +1,10 @@
-"""The servers that the language benchmark runs against: three Kathikon nodes, or a Redis that persists nothing."""
+"""The servers that the language benchmark runs against: Kathikon, Redis and PostgreSQL."""
 import contextlib
+import functools
 import json
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
@@ -18,6 +20,13 @@ ROOT, BUILD, Failure = harness.ROOT, harness.BUILD, harness.Failure
 QUEUE = "bench"
 JOB = json.dumps({"worker": "noop", "queue": QUEUE, "args": {"t": 0, "pad": "x" * 84}}).encode() + b"\n"
 FILL_JOBS = 5000  # Jobs per request when the benchmark fills the queue.
+PACKAGES = {"conda": ["redis-server=8.8", "nodejs=24"], "npm": ["bullmq@6.9", "ioredis@6.2", "pg-boss@12.40", "graphile-worker@0.18"]}
+
+
+@functools.cache
+def installed(kind: str) -> Path:
+    """Returns the directory of the packages from conda-forge or npm. The first call on a machine installs them."""
+    return Path(subprocess.check_output([ROOT / "tests/support/environment", kind, *PACKAGES[kind]], text=True).strip())
 
 
 def wait_for(what, condition, seconds=60):
@@ -41,24 +50,24 @@ def cpu_us(pid):
 
 
 @contextlib.contextmanager
-def process(command, **options):
+def process(command, stop=signal.SIGKILL, **options):
     """Runs a command in its own process group, and kills that group at the end."""
-    child = subprocess.Popen([str(word) for word in command], start_new_session=True, stdin=subprocess.DEVNULL, **options)
+    child = subprocess.Popen([str(word) for word in command], start_new_session=True, **{"stdin": subprocess.DEVNULL, **options})
     try:
         yield child
     finally:
         with contextlib.suppress(ProcessLookupError):
-            os.killpg(child.pid, signal.SIGKILL)
+            os.killpg(child.pid, stop)
         child.wait()
 
 
 class Cluster:
-    """Three nodes with default settings. The packages talk to the two followers, or to the leader as libkathikon does."""
+    """Nodes with default settings. The packages talk to the two followers, or to the leader as libkathikon does."""
 
-    def __init__(self, stack, at_leader=False):
-        nodes = stack.enter_context(harness.Cluster(3, new_session=True))
+    def __init__(self, stack, at_leader=False, size=3):
+        nodes = stack.enter_context(harness.Cluster(size, new_session=True))
         self.processes, self.leader = [node.process for node in nodes], nodes.leader()
-        self.contacts = [node for node in nodes if (node is self.leader) == at_leader]
+        self.contacts = [node for node in nodes if (node is self.leader) == at_leader or size == 1]
         self.environment = {"KATHIKON_URL": ",".join(node.url for node in self.contacts)}
 
     def status(self):
@@ -85,20 +94,44 @@ class Cluster:
         self.leader.call("POST", f"/v1/queues/{QUEUE}/{'resume' if is_open else 'pause'}")
 
 
+def reserve_ports(stack: contextlib.ExitStack, count: int) -> list[int]:
+    return [stack.enter_context(harness.reserve_port()).getsockname()[1] for _ in range(count)]
+
+
 class Redis:
+    """`synced` servers that sync each write, or with 0, one server that persists nothing. No server ever rewrites its log."""
+
     LISTS = {"bullmq": f"bull:{QUEUE}:wait", "celery": QUEUE, "sidekiq": f"queue:{QUEUE}"}
 
-    def __init__(self, stack, system):
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))
-        self.port = stack.enter_context(harness.reserve_port()).getsockname()[1]
+    def __init__(self, stack, system, synced):
+        self.port, *self.replicas = reserve_ports(stack, max(synced, 1))
         self.list = self.LISTS[system]
-        self.environment = {"REDIS_PORT": str(self.port)}
-        self.processes = [stack.enter_context(process(
-            ["redis-server", "--port", self.port, "--bind", "127.0.0.1", "--dir", folder, "--save", ""], stdout=subprocess.DEVNULL))]
-        wait_for("Redis to be ready", lambda: self.call("PING") == "PONG")
+        self.environment = {"REDIS_PORT": str(self.port), "REDIS_WAIT": "1" if self.replicas else ""}
+        self.processes = []
+        for port in self.port, *self.replicas:
+            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))
+            self.processes.append(stack.enter_context(process(
+                [installed("conda") / "bin/redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", folder, "--save", "",
+                 "--appendonly", "yes" if synced else "no", "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0,
+                 "--repl-diskless-sync-delay", 0, *(["--replicaof", "127.0.0.1", self.port] if port != self.port else [])],
+                stdout=subprocess.DEVNULL)))
+            wait_for("Redis to be ready", lambda port=port: self.call("PING", port) == "PONG")
+        wait_for("the replicas of Redis", self.is_replicated)
 
-    def call(self, command):
-        with socket.create_connection(("127.0.0.1", self.port), 60) as connection, connection.makefile("rb") as response:
+    def is_replicated(self) -> bool:
+        """Returns true if every replica is attached and appends to its log."""
+        logging = "aof_enabled:1", "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0", "master_link_status:up"
+        return (self.call("INFO replication").count("state=online") == len(self.replicas)
+                and all(set(logging) <= set(self.call("INFO", port).split()) for port in self.replicas))
+
+    def finish(self) -> dict[str, str]:
+        """Returns the server's version. Fails if the driver's writes were not replicated as the row claims."""
+        if self.replicas and not (self.is_replicated() and "cmdstat_wait:" in self.call("INFO commandstats")):
+            raise Failure("Redis has lost a replica, or the driver has not waited for one")
+        return {"Redis": re.findall(r"redis_version:(\S+)", self.call("INFO server"))[0]}
+
+    def call(self, command, port=None):
+        with socket.create_connection(("127.0.0.1", port or self.port), 60) as connection, connection.makefile("rb") as response:
             connection.sendall(command.encode() + b"\r\n")
             line = response.readline().decode().strip()
             return response.read(int(line[1:])).decode() if line.startswith("$") else line[1:]
@@ -113,3 +146,60 @@ class Redis:
     def requests(self):
         """Returns the reads from client connections, so a pipeline counts as one request."""
         return int(re.search(r"total_reads_processed:(\d+)", self.call("INFO stats"))[1])
+
+
+class Postgres:
+    """`synced` servers. A commit waits for the primary's sync, and for the sync of one standby if there are any."""
+
+    WAITING = {"pgboss": "pgboss.job where state = 'created'", "graphile": "graphile_worker._private_jobs where locked_at is null"}
+
+    def __init__(self, stack: contextlib.ExitStack, system: str, synced: int) -> None:
+        self.programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+        self.port, *self.standbys = reserve_ports(stack, synced)
+        self.rows = self.WAITING[system]
+        self.environment = {"POSTGRES_PORT": str(self.port)}
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))
+        user = "postgres" if os.getuid() == 0 else None  # PostgreSQL does not run as root.
+        if user:
+            shutil.chown(folder, user)
+        run = functools.partial(subprocess.run, user=user, cwd=folder, stdout=subprocess.DEVNULL, check=True)
+        run([self.programs / "initdb", "--no-sync", "-A", "trust", "-U", "postgres", "-E", "UTF8", "--locale=C", str(self.port)])
+        for port in self.standbys:
+            run(["cp", "-a", str(self.port), str(port)])
+            run(["touch", f"{port}/standby.signal"])
+        run(["sync", "-f", "."])  # Otherwise the kernel writes these files during a measurement.
+        self.processes = []
+        for port in self.port, *self.standbys:
+            role = (f"--primary_conninfo=host=127.0.0.1 port={self.port} user=postgres" if port != self.port
+                    else f"--synchronous_standby_names={'ANY 1 (*)' if self.standbys else ''}")
+            self.processes.append(stack.enter_context(process(
+                [self.programs / "postgres", "-D", port, "-p", port, "-h", "127.0.0.1", "-k", "", "--jit=off", role],
+                stop=signal.SIGQUIT, user=user, cwd=folder, stderr=subprocess.DEVNULL)))  # SIGKILL would leave its children running.
+            wait_for("PostgreSQL to be ready", lambda: self.synchronous_standbys() == len(self.processes) - 1)
+
+    def call(self, statement: str) -> str:
+        result = subprocess.run([self.programs / "psql", "-XAt", "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres", "-c", statement],
+                                capture_output=True, text=True, timeout=60)
+        if result.returncode:
+            raise OSError(result.stderr)
+        return result.stdout.strip()
+
+    def synchronous_standbys(self) -> int:
+        return int(self.call("select count(*) from pg_stat_replication where state = 'streaming' and sync_state = 'quorum'"))
+
+    def finish(self) -> dict[str, str]:
+        """Returns the server's version. Fails if a standby is missing."""
+        if self.synchronous_standbys() != len(self.standbys):
+            raise Failure("PostgreSQL has lost a standby")
+        return {"PostgreSQL": self.call("show server_version").split()[0]}
+
+    def waiting(self) -> int:
+        return int(self.call(f"select count(*) from {self.rows}"))
+
+    def vacuum(self) -> None:
+        """Removes dead rows and updates the planner's statistics, because autovacuum would not start within a short run."""
+        self.call(f"vacuum (analyze, index_cleanup on, truncate off) {self.rows.split()[0]}")
+
+    def requests(self) -> int:
+        """Returns 0, because PostgreSQL updates its counters only once a second."""
+        return 0

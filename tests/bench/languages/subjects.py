@@ -2,6 +2,7 @@
 import functools
 import json
 import os
+import select
 import shutil
 import signal
 import statistics
@@ -10,7 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from servers import BUILD, ROOT, Cluster, Failure, Redis, cpu_us, process, wait_for
+from servers import BUILD, ROOT, Cluster, Failure, Postgres, Redis, cpu_us, installed, process, wait_for
 
 DRIVERS = "tests/bench/languages/drivers"
 CACHE = ROOT / "build/bench-languages"
@@ -49,8 +50,9 @@ def driver(language, tree):
         subprocess.run(["mix", "compile"], cwd=tree / "client/elixir", env=environment, stdout=subprocess.DEVNULL, check=True)
         subprocess.run(["elixirc", "-o", build / "driver", drivers / "elixir.ex"], env=environment, check=True)
         return ["elixir", "-pa", build / "lib/kathikon/ebin", "-pa", build / "driver", "-e", "Driver.main(System.argv())", "--"]
-    return {"javascript": ["node", drivers / "javascript.mjs"], "python": ["/usr/bin/python3", "-B", drivers / "python.py"],
-            "ruby": ["/usr/bin/ruby", "-W0", drivers / "ruby.rb"]}[language]
+    if language == "javascript":
+        return [installed("conda") / "bin/node", drivers / "javascript.mjs"]
+    return {"python": ["/usr/bin/python3", "-B", drivers / "python.py"], "ruby": ["/usr/bin/ruby", "-W0", drivers / "ruby.rb"]}[language]
 
 
 class Subject:
@@ -58,18 +60,30 @@ class Subject:
 
     def __init__(self, stack, row, system):
         tree = ROOT
-        if system not in ("kathikon", *Redis.LISTS):
+        if system not in ("kathikon", *Redis.LISTS, *Postgres.WAITING):
             tree, system = earlier_tree(system), "kathikon"
         self.stack, self.system, self.command = stack, system, [*driver(row.language, tree), system]
         at_leader = row.peer == "libkathikon" and row.concurrency == 1
-        self.server = Cluster(stack, at_leader) if system == "kathikon" else Redis(stack, system)
+        if system == "kathikon":
+            self.server = Cluster(stack, at_leader, row.synced or 3)
+        else:
+            self.server = (Redis if system in Redis.LISTS else Postgres)(stack, system, row.synced)
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
-        self.environment = {"NODE_PATH": str(CACHE / "node_modules"), **inherited, **self.server.environment,
+        self.environment = {**inherited, **self.server.environment,
                             "PYTHONPATH": str(tree / "client/python"), "RUBYLIB": str(tree / "client/ruby/lib")}
+        if row.language == "javascript" and system != "kathikon":
+            self.environment["NODE_PATH"] = str(installed("npm") / "node_modules")
         self.clients = []
 
-    def start(self, *words, stdout=subprocess.DEVNULL):
-        self.clients.append(self.stack.enter_context(process([*self.command, *words], env=self.environment, stdout=stdout)))
+    def start(self, *words, stdout=subprocess.DEVNULL, **options):
+        self.clients.append(self.stack.enter_context(process([*self.command, *words], env=self.environment, stdout=stdout, **options)))
+
+    def finish(self) -> dict[str, str]:
+        """Checks that the servers are intact, and returns the versions of the other queue, its runtime and its server."""
+        self.check()
+        if self.system == "kathikon":
+            return {}
+        return {**json.loads(output_of(*self.command, "versions", env=self.environment, timeout=60)), **self.server.finish()}
 
     def set_running(self, is_running):
         os.killpg(self.clients[-1].pid, signal.SIGCONT if is_running else signal.SIGSTOP)
@@ -133,7 +147,7 @@ class Worker(Subject):
         self.rate = 1000  # The highest rate so far, in jobs per second.
         self.refill(2)
         before = self.jobs()
-        self.start("work", row.concurrency, row.prefetch if self.system == "kathikon" else 0, *([row.job_ms] if row.job_ms else []))
+        self.start("work", row.concurrency, row.prefetch, *([row.job_ms] if row.job_ms else []))
         self.await_first_job(before)
 
     def jobs(self):
@@ -152,7 +166,7 @@ class Worker(Subject):
         if self.system == "kathikon":
             self.server.fill(wanted - waiting)
         else:  # Starting a peer's producer is slow, so it fills the queue for several slices.
-            subprocess.run([*self.command, "fill", str(2 * wanted - waiting)], env=self.environment, check=True)
+            subprocess.run([*self.command, "fill", str(2 * wanted - waiting)], env=self.environment, check=True, timeout=120)
         self.settle()
 
     def is_starved(self):
@@ -193,6 +207,35 @@ class Latency(Subject):
         return {"value": statistics.median(map(float, self.output.read_text().split("\n")[first:-1]))}
 
 
+class CountingDriver(Subject):
+    """A driver of a PostgreSQL queue. It prints its count of jobs on request, because counting rows would slow the database."""
+
+    def start(self, *words: object) -> None:
+        super().start(*words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+
+    def jobs(self) -> int:
+        if not self.clients:
+            return 0
+        child = self.clients[0]
+        child.stdin.write(b"\n")
+        if not select.select([child.stdout], [], [], 60)[0] or not (count := child.stdout.readline()):
+            raise Failure(f"the driver of {self.system} does not print its count")
+        return int(count)
+
+
+class PostgresProducer(CountingDriver, Producer):
+    pass
+
+
+class PostgresWorker(CountingDriver, Worker):
+    def refill(self, seconds: float) -> None:
+        if not self.clients:
+            output_of(*self.command, "fill", "0", env=self.environment, timeout=60)  # Creates the tables.
+        super().refill(seconds)
+        self.server.vacuum()
+        self.settle()
+
+
 class Native:
     """`kathikon bench`, which uses libkathikon with one job per request."""
 
@@ -208,9 +251,14 @@ class Native:
         self.rate = next(phase["jobs_per_second"] for phase in json.loads(output.stdout)["phases"] if phase["phase"] == self.phase)
         return {"value": self.rate}
 
+    def finish(self) -> dict[str, str]:
+        return {}
+
 
 def subject(stack, row, system):
     """Starts one side of a row. `system` is kathikon, another queue, or the release or git revision of earlier packages."""
     if system == "libkathikon":
         return Native(stack, row)
+    if system in Postgres.WAITING:
+        return {"work": PostgresWorker, "enqueue": PostgresProducer}[row.load](stack, row, system)
     return {"work": Worker, "enqueue": Producer, "latency": Latency}[row.load](stack, row, system)

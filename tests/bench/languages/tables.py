@@ -1,7 +1,7 @@
 """Formats the JSON lines of run.py as Markdown."""
 
 NAMES = {"javascript": "JavaScript", "ruby": "Ruby", "python": "Python", "go": "Go", "elixir": "Elixir",
-         "bullmq": "BullMQ", "sidekiq": "Sidekiq", "celery": "Celery", "libkathikon": "libkathikon"}
+         "bullmq": "BullMQ", "sidekiq": "Sidekiq", "celery": "Celery", "pgboss": "pg-boss", "graphile": "graphile-worker"}
 
 
 def print_row(*cells):

@@ -1,4 +1,5 @@
 """The Python driver, for `kathikon` and `celery`. tests/bench/README.md describes its arguments."""
+import json
 import os
 import sys
 import threading
@@ -28,7 +29,7 @@ if SYSTEM == "kathikon":
     def work():
         kathikon.Worker(concurrency=COUNT, **({"prefetch": PREFETCH} if PREFETCH else {})).run()
 else:
-    from celery import Celery
+    from celery import Celery, __version__
 
     app = Celery(broker=f"redis://127.0.0.1:{os.environ['REDIS_PORT']}")
     app.conf.update(task_ignore_result=True, task_default_queue=QUEUE, worker_prefetch_multiplier=4 if JOB_MS else 64,
@@ -59,6 +60,8 @@ if MODE == "work":
     work()
 elif MODE == "fill":
     fill()
+elif MODE == "versions":
+    print(json.dumps({"Celery": __version__, "Python": sys.version.split()[0]}))
 elif MODE == "enqueue":
     for _ in range(COUNT - 1):
         threading.Thread(target=flood, daemon=True).start()

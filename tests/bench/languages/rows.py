@@ -1,0 +1,65 @@
+"""The workloads of the language benchmark, in the order of the published tables."""
+from typing import NamedTuple
+
+PREFETCH = 256
+
+
+class Row(NamedTuple):
+    language: str
+    load: str  # work, enqueue or latency
+    concurrency: int
+    peer: str | None
+    target: float | None = None  # The lowest acceptable ratio of our rate to the peer's.
+    prefetch: int = 0  # The PostgreSQL queues also fetch this many jobs at once.
+    job_ms: int = 0  # How long the handler sleeps.
+    synced: int = 0  # How many syncing servers each side has. With 0, three nodes face one Redis server that persists nothing.
+
+    @property
+    def name(self) -> str:
+        prefix = f"{self.language}-{'replicated' if self.synced > 1 else 'single'}-{self.peer}" if self.synced else self.language
+        if self.load == "latency":
+            return f"{prefix}-latency"
+        return f"{prefix}-{'sleep' if self.job_ms else 'prefetch' if self.prefetch else self.load}-{self.concurrency}"
+
+
+def durable_rows(servers: int) -> list[Row]:
+    peers = ("javascript", "bullmq"), ("ruby", "sidekiq"), ("javascript", "pgboss"), ("javascript", "graphile")
+    return [Row(language, load, concurrency, peer, synced=servers) for load, concurrency in (("work", 4), ("enqueue", 1))
+            for language, peer in peers]
+
+
+ROWS = [
+    *durable_rows(3),
+    *(Row("javascript", "work", 4, peer, prefetch=PREFETCH, synced=3) for peer in ("pgboss", "graphile")),
+    *durable_rows(1),
+    Row("javascript", "work", 4, "bullmq"),
+    Row("javascript", "work", 4, "bullmq", 2, PREFETCH),
+    Row("javascript", "work", 100, "bullmq", 1.2),
+    Row("javascript", "work", 4, "bullmq", job_ms=10),
+    Row("javascript", "enqueue", 1, "bullmq"),
+    Row("javascript", "enqueue", 100, "bullmq", 1.1),
+    Row("javascript", "latency", 10, "bullmq"),
+    Row("ruby", "work", 4, "sidekiq"),
+    Row("ruby", "work", 4, "sidekiq", 1.5, PREFETCH),
+    Row("ruby", "enqueue", 1, "sidekiq"),
+    Row("ruby", "latency", 10, "sidekiq"),
+    Row("python", "work", 4, "celery"),
+    Row("python", "work", 4, "celery", prefetch=PREFETCH),
+    Row("python", "enqueue", 1, "celery"),
+    Row("go", "work", 4, None),
+    Row("go", "work", 4, None, prefetch=PREFETCH),
+    Row("elixir", "work", 10, None),
+    Row("elixir", "work", 10, None, prefetch=PREFETCH),
+]
+# These rows help to find regressions. They run only when they are selected, and are never published.
+EXTRA_ROWS = [
+    Row("ruby", "work", 25, "sidekiq", 0.7),
+    Row("ruby", "enqueue", 100, "sidekiq", 1.0),
+    Row("python", "work", 100, "celery", 15),
+    Row("python", "work", 10, "celery", prefetch=PREFETCH),
+    Row("python", "latency", 10, "celery"),
+    Row("go", "work", 100, "libkathikon", 1.0),
+    Row("elixir", "work", 100, "libkathikon", 0.6),
+    *(Row(language, "enqueue", callers, "libkathikon") for language in ("go", "elixir") for callers in (1, 100)),
+    *(Row(language, "latency", 10, None) for language in ("go", "elixir")),
+]
