@@ -22,18 +22,15 @@ class Claim:
 
 
 class Claims:
-    """Decides when another claim may start, and how many slots it reserves. It does no I/O.
+    """Decides when another claim may start, and how many slots it reserves. It does no I/O."""
 
-    A worker that prefetches sends one claim at a time.
-    """
-
-    def __init__(self, prefetches: bool) -> None:
+    def __init__(self) -> None:
         self.open: list[Claim] = []  # oldest first
         self.reserved = 0  # slots
         self.last = 0  # the highest number so far
-        self._most = 1 if prefetches else OPEN_MAX
         self._limit = 1  # of open claims; it grows while claims return jobs
         self._is_backlog = False  # the latest response filled its claim
+        self._is_prefetch_ample = False
 
     def can_begin(self) -> bool:
         has_room = len(self.open) < self._limit and not self.has_open_up_to(self.last + 1 - NUMBERS_KEPT)
@@ -49,14 +46,17 @@ class Claims:
     def begin(self, free: int, prefetch: int) -> Claim:
         """Return a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow."""
         count = free if self._is_backlog else math.ceil(free / (self._limit - len(self.open)))
+        if not self._is_prefetch_ample:  # other claims may reserve all other slots
+            prefetch = 0 if any(claim.prefetch for claim in self.open) else min(prefetch, count)
         self.last += 1
         self.reserved += count
         self.open.append(Claim(self.last, count, prefetch, bool(self.open)))
         return self.open[-1]
 
-    def finish(self, claim: Claim, jobs: int) -> None:
-        """Close a claim that returned this many jobs."""
+    def finish(self, claim: Claim, jobs: int, is_prefetch_ample: bool = False) -> None:
+        """Close a claim that returned this many jobs. While prefetching is ample, the worker sends one claim at a time."""
         self.open.remove(claim)
         self.reserved -= claim.count
-        self._limit = min(self._limit + 1, self._most) if jobs else 1
+        self._limit = min(self._limit + 1, OPEN_MAX) if jobs and not is_prefetch_ample else 1
+        self._is_prefetch_ample = is_prefetch_ample
         self._is_backlog = jobs >= claim.count

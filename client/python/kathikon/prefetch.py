@@ -27,11 +27,16 @@ class Prefetch:
             return 0
         return min(self._most, self._next, int(self._concurrency * WORK_AHEAD / max(self._mean, 1e-6)))
 
+    def is_ample(self) -> bool:
+        """Return whether the next claim may request an extra job for every slot."""
+        return self.extra() >= self._concurrency
+
     def on_handled(self, seconds: float) -> None:
         self._mean = seconds if self._mean is None else self._mean + SMOOTHING * (seconds - self._mean)
 
     def on_claimed(self, extra: int, is_full: bool) -> None:
-        self._next = 2 * extra + 1 if is_full else 0
+        grown = 2 * self.extra() + 1 if extra else max(self._next, 1)
+        self._next = grown if is_full else 0
         if self._is_rejected and self._most:  # the same claim has succeeded without extra jobs
             self._most = 0
             log.warning("prefetching is off, because the cluster does not support it; %s", UPGRADE_ADVICE)

@@ -38,25 +38,26 @@ class Slots:
         self._on_error, self._on_outcome, self._on_time_limits, self._on_hung = on_error, on_outcome, on_time_limits, on_hung
         self._unstarted: deque[ClaimedJob] = deque()
         self._release: asyncio.TimerHandle | None = None
-        self._busy = 0
+        self._busy = self._reserved = 0
         self.hung = 0  # handlers that are still running after their time limit
 
     def free(self) -> int:
         return self._concurrency - self._busy - len(self._unstarted)
 
-    def add(self, jobs: list[ClaimedJob]) -> None:
-        """Start as many jobs as there are free slots, and keep the others for a short time."""
-        self._unstarted.extend(jobs)
+    def add(self, jobs: list[ClaimedJob], reserved: int = 0) -> None:
+        """Start a claim's jobs in the free slots that other claims have not `reserved`, and keep the rest for a short time."""
+        self._release_if_stale()
+        self._reserved = reserved
+        self._unstarted.extendleft(reversed(jobs))  # only prefetched jobs may wait
         self.fill()
         if self._unstarted and self._release is None:
             self._release = self._loop.call_later(WAIT_MAX, self.release_unstarted)
 
     def fill(self) -> None:
         """Start waiting jobs in the free slots."""
-        if self._release is not None and self._loop.time() >= self._release.when():  # a blocked loop delays the timer
-            self.release_unstarted()
-        while self._unstarted and self._busy < self._concurrency:
-            jobs = [self._unstarted.popleft() for _ in range(min(len(self._unstarted), self._concurrency - self._busy))]
+        self._release_if_stale()
+        while self._unstarted and (free := self._concurrency - self._reserved - self._busy) > 0:
+            jobs = [self._unstarted.popleft() for _ in range(min(len(self._unstarted), free))]
             self._busy += len(jobs)
             for held in jobs:
                 task = tasks.get(held.attempt.worker)
@@ -93,6 +94,10 @@ class Slots:
     def report_error(self, error: BaseException, attempt: Attempt | None = None) -> None:
         with suppress(RuntimeError):  # no thread can be started
             self.threads.run(partial(self._on_error, error, attempt), lambda work: None)
+
+    def _release_if_stale(self) -> None:
+        if self._release is not None and self._loop.time() >= self._release.when():  # a blocked loop delays the timer
+            self.release_unstarted()
 
     def _cancel_release(self) -> None:
         if self._release is not None:

@@ -4,6 +4,7 @@ import unittest
 from unittest import mock
 
 from kathikon import task
+from kathikon.claims import Claims
 from kathikon.held import ClaimedJob
 from kathikon.prefetch import Prefetch
 from kathikon.slots import Slots
@@ -38,8 +39,39 @@ class PrefetchTest(unittest.TestCase):
             self.assertEqual(claims(prefetch, True, True, True), [0, 0, 0])
         self.assertEqual(len(logged.output), 1)
 
+    def test_only_delivered_extra_jobs_make_prefetching_ample(self):
+        prefetch = Prefetch(10, 4)
+        prefetch.on_handled(0.0001)
+        seen = []
+        for extra in (0, 0, 0, 1, 0, 1, 0):
+            prefetch.on_claimed(extra, True)
+            seen.append((prefetch.extra(), prefetch.is_ample()))
+        self.assertEqual(seen, [(1, False)] * 3 + [(3, False)] * 2 + [(7, True)] * 2)
+
+
+class ClaimsTest(unittest.TestCase):
+    def test_one_of_several_open_claims_requests_extra_jobs_and_at_most_one_for_each_of_its_slots(self):
+        session = Claims()
+        session.finish(session.begin(8, 0), 8)
+        self.assertEqual((session.begin(2, 7).prefetch, session.can_begin(), session.begin(6, 7).prefetch), (2, True, 0))
+
+    def test_ample_prefetching_sends_one_claim_at_a_time(self):
+        session = Claims()
+        session.finish(session.begin(8, 0), 8, True)
+        self.assertEqual((session.begin(2, 50).prefetch, session.can_begin()), (50, False))
+
 
 class SlotsTest(unittest.IsolatedAsyncioTestCase):
+    @mock.patch("kathikon.slots.WAIT_MAX", 3600)
+    async def test_prefetched_jobs_leave_reserved_slots_to_the_jobs_of_an_open_claim(self):
+        slots = Slots(asyncio.get_running_loop(), 3, 10, do=print, on_error=print, on_hung=print, on_outcome=print, on_time_limits=print)
+        self.addCleanup(slots.threads.close)
+        first, extra, second, third = (mock.Mock(limit_at=None) for _ in range(4))
+        with mock.patch.object(slots, "_start") as start:
+            slots.add([first, extra], 2)
+            slots.add([second, third], 0)
+        self.assertEqual([call.args[0] for call in start.call_args_list], [first, second, third])
+
     @mock.patch("kathikon.slots.WAIT_MAX", 3600)
     async def test_a_waiting_job_has_no_time_limit_yet_and_does_not_start_once_cancelled_or_lost(self):
         self.enterContext(mock.patch.dict(tasks, clear=True))

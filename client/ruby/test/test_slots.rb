@@ -48,9 +48,37 @@ class SlotsTest < Minitest::Test
     end
   end
 
+  def test_prefetched_jobs_leave_reserved_slots_to_the_jobs_of_an_open_claim
+    started, gate = Thread::Queue.new, Thread::Queue.new
+    first, extra, second, third = Array.new(4) { |number| -> { (started << number) && gate.pop } }
+    slots(3).add([first, extra], 2)
+    assert_equal [0, false], [started.pop, @slots.send(:startable?)]
+    @slots.add([second, third], 0) { |job| job.equal?(extra) }
+    assert_equal [[2, 3], [extra]], [Array.new(2) { started.pop }.sort, @slots.remove { true }]
+    gate.close
+  end
+
+  def test_one_of_several_open_claims_requests_extra_jobs_and_at_most_one_for_each_of_its_slots
+    claims = Kathikon::Claims.new(4)
+    claims.finish(claims.start("s", 8, 0), 8) { false }
+    assert_equal [2, true, 0], [claims.start("s", 2, 7).prefetch, claims.can_start?, claims.start("s", 6, 7).prefetch]
+  end
+
+  def test_ample_prefetching_sends_one_claim_at_a_time
+    claims = Kathikon::Claims.new(4)
+    claims.finish(claims.start("s", 8, 0), 8) { true }
+    assert_equal [50, false], [claims.start("s", 2, 50).prefetch, claims.can_start?]
+  end
+
+  def test_only_delivered_extra_jobs_make_prefetching_ample
+    prefetch = Kathikon::Prefetch.new(10, 4).tap { |one| one.handler_took(0.0) }
+    seen = [0, 0, 0, 1, 0, 1, 0].map { |extra| [prefetch.claimed(extra, true), prefetch.count] }
+    assert_equal ([[false, 1]] * 3) + ([[false, 3]] * 2) + ([[true, 7]] * 2), seen
+  end
+
   def test_prefetching_grows_only_with_a_backlog_of_fast_jobs
     prefetch = Kathikon::Prefetch.new(20, 10)
-    after = ->(full) { prefetch.claimed(full) && prefetch.count }
+    after = ->(full) { prefetch.tap { prefetch.claimed(prefetch.count, full) }.count }
     assert_equal 0, after.call(true)
     prefetch.handler_took(0.0)
     assert_equal [1, 3, 7, 15, 20, 0, 1], [true, true, true, true, true, false, true].map(&after)

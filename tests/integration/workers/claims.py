@@ -13,6 +13,8 @@ class ClaimAudit:
     def __init__(self, seen):
         self.seen, self.fault = seen, ""
         self.counts = {}  # by (session, number)
+        self.extras = {}  # by (session, number): the claim's `prefetch`
+        self.requested_max = 0  # the most jobs that a session's open claims have requested together
         self.open = defaultdict(set)  # by session: the numbers of the claims that have no response yet
         self.verbs = {}  # by lease token
         self.lone_polls = 0  # consecutive empty responses to a claim that was the only open one
@@ -42,6 +44,11 @@ class ClaimAudit:
             numbers.add(claim["number"])
         if self.counts.setdefault(key, claim["count"]) != claim["count"]:
             self.fault = f"claim {claim['number']} changed its count"
+        self.extras[key] = claim.get("prefetch", 0)
+        keys = [(claim["session"], number) for number in numbers]
+        self.requested_max = max(self.requested_max, sum(self.counts[one] + self.extras[one] for one in keys))
+        if sum(self.extras[one] > 0 for one in keys) > 1:
+            self.fault = f"several of the open claims {sorted(numbers)} request extra jobs"
         span = max(numbers, default=0) - min(numbers, default=0) + 1
         if len(numbers) > OPEN_MAX or span > WINDOW:
             self.fault = f"the claims {sorted(numbers)} are open together"

@@ -358,6 +358,8 @@ class BacklogRun(Run):
     async def fault_of_rest(self, proxy, worker):
         if len(proxy.early_leases) > self.row.get("holds_at_most", math.inf):
             return f"the worker claimed {len(proxy.early_leases)} jobs before it could complete one"
+        if proxy.audit.requested_max > self.env["CONCURRENCY"] + self.env.get("PREFETCH", 0):  # These jobs could start after a pause.
+            return f"the open claims requested {proxy.audit.requested_max} jobs together"
         return await super().fault_of_rest(proxy, worker)
 
     async def step(self, step, worker, proxy):

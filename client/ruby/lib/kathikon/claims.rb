@@ -13,8 +13,8 @@ module Kathikon
       def wanted = slots + prefetch
     end
 
-    # Returns the most claims that a pool keeps open. A pool that prefetches sends one claim at a time.
-    def self.most(concurrency, prefetch) = prefetch.positive? ? 1 : concurrency.clamp(1, OPEN_MAX)
+    # Returns the most claims that a pool keeps open.
+    def self.most(concurrency) = concurrency.clamp(1, OPEN_MAX)
 
     attr_reader :open, :last, :reserved # the claims, oldest first; the highest number so far; their slots
 
@@ -36,15 +36,20 @@ module Kathikon
     # Returns a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
     def start(session, free, prefetch)
       slots = @backlog ? free : free.fdiv(@limit - @open.size).ceil
+      unless @ample_prefetch # other claims may reserve all other slots
+        prefetch = @open.any? { |claim| claim.prefetch.positive? } ? 0 : [prefetch, slots].min
+      end
       @reserved += slots
       @open.push(Claim.new(session, @last += 1, slots, prefetch, @open.any?, Thread.current)).last
     end
 
     # Closes a claim that returned this many jobs. Returns false if the claim belongs to an earlier session.
+    # The block returns whether prefetching is ample. While it is, the worker sends one claim at a time.
     def finish(claim, jobs)
       return false unless @open.delete(claim)
       @reserved -= claim.slots
-      @limit, @backlog = jobs.positive? ? [@limit + 1, @most].min : 1, jobs >= claim.slots
+      @ample_prefetch = block_given? && yield
+      @limit, @backlog = jobs.positive? && !@ample_prefetch ? [@limit + 1, @most].min : 1, jobs >= claim.slots
       true
     end
   end

@@ -23,10 +23,12 @@ module Kathikon
       @mean = mean + ((seconds - mean) / 16)
     end
 
-    # Records whether a claim returned as many jobs as it asked for.
-    def claimed(full)
-      mean = @mean
-      @count = full && mean ? [@limit, (2 * @count) + 1, @concurrency * HORIZON / mean].min.to_i : 0
+    # Records whether a claim that asked for `extra` jobs was full. Returns whether prefetching is ample,
+    # which means that the next claim may request an extra job for every slot.
+    def claimed(extra, full)
+      mean, grown = @mean, extra.positive? ? (2 * @count) + 1 : [@count, 1].max
+      @count = full && mean ? [@limit, grown, @concurrency * HORIZON / mean].min.to_i : 0
+      @count >= @concurrency
     end
 
     # Stops prefetching until a handler has finished quickly again.

@@ -15,6 +15,7 @@ module Kathikon
     def initialize(size, on_free, &work)
       @size, @on_free, @work, @lock, @wakeup = size, on_free, work, Mutex.new, ConditionVariable.new
       @waiting, @threads, @running, @idle, @waking, @pid, @storage = [], {}, 0, 0, false, Process.pid, fiber_storage
+      @reserved = 0
     end
 
     # Returns the number of free slots, or 0 while any job has not started. Short jobs finish as soon
@@ -23,9 +24,12 @@ module Kathikon
 
     def threads = @lock.synchronize { @threads.keys }
 
-    def add(jobs)
+    # Adds a claim's jobs in front of the waiting jobs that the block selects. No job starts in the slots
+    # that other claims have `reserved`.
+    def add(jobs, reserved = 0, &prefetched)
       @lock.synchronize do
-        @waiting.concat(jobs)
+        @reserved = reserved
+        @waiting.insert((prefetched && @waiting.index(&prefetched)) || -1, *jobs)
         wake
       end
     end
@@ -49,7 +53,7 @@ module Kathikon
 
     private
 
-    def startable? = !@closed && @running < @size && !@waiting.empty?
+    def startable? = !@closed && @running + @reserved < @size && !@waiting.empty?
 
     def wake
       return if @waking || !startable?
