@@ -56,3 +56,19 @@ def show_late_exceptions(node: Node) -> None:
         worker.wait(HANG_SECONDS)
         until("the crash report", lambda: node.job(second)["state"] != "executing")
         print(f"worker, a finished job's timer throws beside a job with {attempts} attempts: errors={len(node.job(second)['errors'])}")
+
+
+def show_errors_after_stop(node: Node) -> None:
+    """Shuts down a worker whose handlers replace the stop with their own errors. A starved worker misses the two seconds for its reports.
+    The job in its last attempt then has no error, and the trial is repeated."""
+    for queue in (f"stopped-{trial}" for trial in range(5)):
+        ids = [node.enqueue("replace stop", {}, queue=queue, max_attempts=attempts, lease_ms=LONG_LEASE_MS) for attempts in (2, 1)]
+        worker = start("node", "faulty_worker.mjs", queue, KATHIKON_URL=node.url)
+        until("both handlers", lambda: all(Path(id).exists() for id in ids))
+        stop(worker)
+        until("both outcomes", lambda: all(node.job(id)["state"] != "executing" for id in ids))
+        first, last = (len(node.job(id)["errors"]) for id in ids)
+        if last:
+            break
+    print(f"worker, a stopped handler throws its own error in attempt 1 of 2: errors={first}")
+    print(f"worker, a stopped handler throws its own error in its last attempt: errors={last}")

@@ -8,7 +8,7 @@ process.on("SIGUSR2", () => {
 });
 
 const rows = [];
-new Worker({queues: [process.argv[2]], concurrency: 2})
+new Worker({queues: [process.argv[2]], concurrency: 2, ...(process.argv[2].startsWith("stopped") && {graceMs: 4000})})
   .handle("freeze", () => process.kill(process.pid, "SIGSTOP"))
   .handle("charge", () => writeFileSync("charged", ""))
   .handle("wait", () => new Promise(() => undefined))
@@ -17,4 +17,8 @@ new Worker({queues: [process.argv[2]], concurrency: 2})
     if (job.attempt <= failures) throw new Error("busy");
     return new Promise(() => rows.push(1n));
   }, {backoffMs: [1]})
+  .handle("replace stop", (_, job) => new Promise((resolve, reject) => {
+    job.signal.addEventListener("abort", () => reject(new Error("the connection was closed")));
+    writeFileSync(job.id, "");
+  }))
   .run();
