@@ -57,9 +57,9 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 		if ending != nil && (e.undecodable == nil || wanted > 1) {
 			e.undecodable, e.singleClaims = ending, 2*clamp(clamp(e.Concurrency, 1, maxClaimJobs)+one.prefetch, 1, maxClaimJobs)
 		}
-		e.claims.finish(one, len(response.Jobs), e.Concurrency > fewSlots && e.prefetch.meanTime < shortJob)
 		delete(e.since, "refused")
-		isUnsupported = e.prefetch.noteClaim(len(response.Jobs) == wanted, e.Concurrency)
+		isUnsupported = e.prefetch.noteClaim(one.prefetch, len(response.Jobs) == wanted, e.Concurrency)
+		e.claims.finish(one, len(response.Jobs), e.Concurrency > fewSlots && e.prefetch.meanTime < shortJob, e.prefetch.target >= e.Concurrency)
 		e.accept(response.Jobs, one.count, sent, &starting)
 	})
 	if isUnsupported {
@@ -154,8 +154,8 @@ func (e *engine) accept(jobs []jobRecord, count int, sent time.Time, starting *s
 			e.prefetch.buffer = append(e.prefetch.buffer, running)
 		}
 	}
+	e.startPrefetched()
 	if len(jobs) > count {
-		e.startPrefetched()
 		time.AfterFunc(maxBufferWait, func() { e.set(e.startPrefetched) })
 	}
 }

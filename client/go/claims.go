@@ -32,13 +32,11 @@ type claims struct {
 	reserved  int      // slots
 	limit     int      // open claims now; it grows while claims return jobs
 	isBacklog bool     // the latest response filled its claim
+	isAmple   bool     // prefetching is ample
 }
 
-// newClaims returns the state for a new session. A worker that prefetches sends one claim at a time.
+// newClaims returns the state for a new session.
 func newClaims(w *Worker) claims {
-	if w.Prefetch > 0 {
-		return claims{most: 1, limit: 1}
-	}
 	return claims{most: clamp(w.Concurrency, 1, maxOpenClaims), limit: 1}
 }
 
@@ -56,22 +54,30 @@ func (s *claims) begin(free, prefetch int) *claim {
 	if shares := s.limit - len(s.open); !s.isBacklog {
 		one.count = (free + shares - 1) / shares
 	}
+	if !s.isAmple { // other claims may reserve all other slots
+		one.prefetch = clamp(prefetch, 0, one.count)
+		for _, other := range s.open {
+			if other.prefetch > 0 {
+				one.prefetch = 0
+			}
+		}
+	}
 	s.open, s.reserved = append(s.open, one), s.reserved+one.count
 	return one
 }
 
 // finish closes a claim that returned this many jobs. With hasManyShortJobs, a backlog gets one claim at
-// a time.
-func (s *claims) finish(done *claim, jobs int, hasManyShortJobs bool) {
+// a time. So does a worker whose prefetching is ample.
+func (s *claims) finish(done *claim, jobs int, hasManyShortJobs, isAmple bool) {
 	others := s.open[:0]
 	for _, one := range s.open {
 		if one != done {
 			others = append(others, one)
 		}
 	}
-	done.isOpen = false
+	done.isOpen, s.isAmple = false, isAmple
 	s.open, s.reserved, s.isBacklog = others, s.reserved-done.count, jobs >= done.count
-	if s.limit = clamp(s.limit+1, 1, s.most); jobs == 0 || s.isBacklog && hasManyShortJobs {
+	if s.limit = clamp(s.limit+1, 1, s.most); jobs == 0 || isAmple || s.isBacklog && hasManyShortJobs {
 		s.limit = 1
 	}
 }

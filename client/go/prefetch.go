@@ -27,9 +27,10 @@ func (p *prefetcher) noteHandler(took time.Duration) {
 	p.meanTime += (took - p.meanTime) / smoothing
 }
 
-// noteClaim adapts the target to a successful claim. The target grows while claims come back full
-// and handlers are quick. noteClaim returns true, once, if the cluster does not support prefetching.
-func (p *prefetcher) noteClaim(isFull bool, concurrency int) (isUnsupported bool) {
+// noteClaim adapts the target to a successful claim that asked for this many extra jobs. The target
+// grows while extra jobs arrive and handlers are quick. noteClaim returns true, once, if the cluster
+// does not support prefetching.
+func (p *prefetcher) noteClaim(extra int, isFull bool, concurrency int) (isUnsupported bool) {
 	if isUnsupported, p.wasRejected = p.wasRejected, false; isUnsupported {
 		p.limit = 0
 	}
@@ -38,18 +39,21 @@ func (p *prefetcher) noteClaim(isFull bool, concurrency int) (isUnsupported bool
 		return isUnsupported
 	}
 	affordable := time.Duration(clamp(concurrency, 1, maxSessionJobs)) * bufferedWork / p.meanTime
-	p.target = clamp(clamp(2*p.target+1, 0, p.limit), 0, int(clamp(affordable, 0, maxClaimJobs)))
+	if extra > 0 || p.target == 0 {
+		p.target = 2*p.target + 1
+	}
+	p.target = clamp(clamp(p.target, 0, p.limit), 0, int(clamp(affordable, 0, maxClaimJobs)))
 	return isUnsupported
 }
 
-// startPrefetched fills the free slots from the buffer, or releases the buffer's jobs if they must
+// startPrefetched fills the unreserved slots from the buffer, or releases the buffer's jobs if they must
 // not start anymore. The caller must hold the lock.
 func (e *engine) startPrefetched() {
 	p := &e.prefetch
 	if len(p.buffer) > 0 && (e.quiet || e.stopping || time.Since(p.buffer[0].since) >= maxBufferWait) {
 		e.releasePrefetched()
 	}
-	for len(p.buffer) > 0 && e.busy < e.Concurrency {
+	for len(p.buffer) > 0 && e.busy+e.claims.reserved < e.Concurrency {
 		next := p.buffer[0]
 		p.buffer[0], p.buffer = nil, p.buffer[1:]
 		if next.StopReason() != "" {

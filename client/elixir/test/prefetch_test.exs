@@ -10,7 +10,12 @@ defmodule PrefetchTest do
     assert counts(after_handler(10)) == [0, 1, 3, 7, 15, 20]
     assert counts(after_handler(10_000)) == [0, 1, 3, 5, 5, 5]
     assert counts(after_handler(1_000_000)) == [0, 0, 0, 0, 0, 0]
-    assert Prefetch.claimed(full_claim(after_handler(10)), [], true).count == 0
+    assert Prefetch.claimed(full_claim(after_handler(10)), [], false).count == 0
+  end
+
+  test "only delivered extra jobs make prefetching ample" do
+    seen = Enum.scan([[], [], [], ["1"], [], ["2"], []], after_handler(10), &Prefetch.claimed(&2, &1, true))
+    assert Enum.map(seen, & &1.count) == [1, 1, 1, 3, 3, 7, 7]
   end
 
   test "a prefetched job does not start after a heartbeat shows that it was cancelled or lost" do

@@ -5,13 +5,12 @@ const openMax = 4;
 const numbersKept = 64; // the cluster remembers this many claim numbers of a session
 
 export class Claims {
-  // A worker that prefetches sends one claim at a time.
-  constructor(prefetches) {
-    this.most = prefetches ? 1 : openMax;
+  constructor() {
     this.open = []; // oldest first: {number, count, prefetch, isExtra}, and `undecodable` with the decoder's error
     this.last = 0; // the highest number so far
     this.limit = 1; // of open claims; it grows while claims return jobs
     this.isBacklog = false; // the latest response filled its claim
+    this.isPrefetchAmple = false;
   }
 
   get reserved() {
@@ -32,17 +31,20 @@ export class Claims {
   }
 
   // Returns a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
-  begin(free, prefetch) {
+  begin(free, wanted) {
     const count = this.isBacklog ? free : Math.ceil(free / (this.limit - this.open.length));
+    const share = this.open.some((other) => other.prefetch > 0) ? 0 : Math.min(wanted, count); // other claims may reserve all other slots
+    const prefetch = this.isPrefetchAmple ? wanted : share;
     const claim = {number: (this.last += 1), count, prefetch, isExtra: this.open.length > 0};
     this.open.push(claim);
     return claim;
   }
 
-  // Closes a claim that returned this many jobs.
-  finish(claim, jobs) {
+  // Closes a claim that returned this many jobs. While prefetching is ample, the worker sends one claim at a time.
+  finish(claim, jobs, isPrefetchAmple = false) {
     this.open = this.open.filter((other) => other !== claim);
-    this.limit = jobs > 0 ? Math.min(this.limit + 1, this.most) : 1;
+    this.limit = jobs > 0 && !isPrefetchAmple ? Math.min(this.limit + 1, openMax) : 1;
+    this.isPrefetchAmple = isPrefetchAmple;
     this.isBacklog = jobs >= claim.count;
   }
 }

@@ -22,6 +22,11 @@ export class Prefetch {
     return Math.max(0, this.target - this.leases.length);
   }
 
+  // Whether the buffer may hold an extra job for every slot.
+  get isAmple() {
+    return this.target >= this.concurrency;
+  }
+
   // Whether to claim extra jobs although no slot is free.
   get needsRefill() {
     return this.isFlowing && this.leases.length < this.target / 2;
@@ -35,7 +40,8 @@ export class Prefetch {
   noteClaim({count, prefetch}, jobs, bytes) {
     const isFull = jobs >= count + prefetch;
     const affordable = Math.min((this.concurrency * workMs) / this.meanMs, (bytesMax * jobs) / bytes);
-    this.target = isFull ? Math.floor(Math.min(this.limit, 2 * this.target + 1, affordable)) : 0;
+    const grown = prefetch > 0 ? 2 * this.target + 1 : Math.max(this.target, 1);
+    this.target = isFull ? Math.floor(Math.min(this.limit, grown, affordable)) : 0;
     this.isFlowing = isFull && prefetch > 0;
   }
 

@@ -4,6 +4,7 @@ import process from "node:process";
 import {test} from "node:test";
 import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
+import {Claims} from "../lib/claims.js";
 import {Prefetch} from "../lib/prefetch.js";
 
 // Starts a worker, whose clock stands still until `run.passMs()` moves it. `respond(request)` can replace the node's
@@ -113,6 +114,28 @@ test("an older cluster turns prefetching off with one warning", async (t) => {
   assert.equal(run.node.requests.filter(({body}) => body.prefetch).length, 1);
   assert.deepEqual(run.claims.map(({number}) => number), run.claims.map((claim, i) => i + 1));
   assert.match(run.warnings.join("\n"), /^kathikon: prefetching is off, .*kathikon cluster upgrade`$/);
+});
+
+test("one of several open claims requests extra jobs, and at most one for each of its slots", () => {
+  const claims = new Claims();
+  claims.finish(claims.begin(8, 0), 8, false);
+  assert.deepEqual([claims.begin(2, 7).prefetch, claims.canBegin, claims.begin(6, 7).prefetch], [2, true, 0]);
+});
+
+test("ample prefetching sends one claim at a time", () => {
+  const claims = new Claims();
+  claims.finish(claims.begin(8, 0), 8, true);
+  assert.deepEqual([claims.begin(2, 50).prefetch, claims.canBegin], [50, false]);
+});
+
+test("only delivered extra jobs make prefetching ample", () => {
+  const prefetch = new Prefetch({limit: 10, concurrency: 4});
+  prefetch.noteHandler(0);
+  const seen = [0, 0, 0, 1, 0, 1, 0].map((extra) => {
+    prefetch.noteClaim({count: 1, prefetch: extra}, 1 + extra, 1);
+    return prefetch.isAmple;
+  });
+  assert.deepEqual(seen, [false, false, false, false, false, true, true]);
 });
 
 test("the buffer is bounded by the handlers' time and by bytes, and shrinks after a short claim", () => {

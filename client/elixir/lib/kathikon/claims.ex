@@ -15,10 +15,17 @@ defmodule Kathikon.Claims do
   # - last: the highest number so far
   # - limit: the limit on open claims, which grows while claims return jobs
   # - backlog: the latest response filled its claim
-  defstruct open: %{}, last: 0, limit: 1, backlog: false
+  # - ample: prefetching is ample
+  defstruct open: %{}, last: 0, limit: 1, backlog: false, ample: false
   @type t() :: %__MODULE__{open: %{pos_integer() => claim()}}
   # `extra` is true if other claims were open when the claim began. `undecodable` is the decoder's error.
-  @type claim() :: %{count: pos_integer(), extra: boolean(), overdue: boolean(), undecodable: String.t() | nil}
+  @type claim() :: %{
+          count: pos_integer(),
+          prefetch: non_neg_integer(),
+          extra: boolean(),
+          overdue: boolean(),
+          undecodable: String.t() | nil
+        }
 
   @spec reserved(t()) :: non_neg_integer()
   def reserved(c), do: Enum.sum(for {_, claim} <- c.open, do: claim.count)
@@ -38,20 +45,24 @@ defmodule Kathikon.Claims do
   defp errors(c), do: for({_, %{undecodable: why}} <- c.open, why, do: why)
 
   # Adds a claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
-  @spec begin(t(), pos_integer()) :: t()
-  def begin(c, free) do
+  @spec begin(t(), pos_integer(), non_neg_integer()) :: t()
+  def begin(c, free, wanted \\ 0) do
     count = if c.backlog, do: free, else: ceil(free / (c.limit - map_size(c.open)))
-    claim = %{count: count, extra: c.open != %{}, overdue: false, undecodable: nil}
+    # Other claims may reserve all other slots.
+    share = if Enum.any?(c.open, fn {_, other} -> other.prefetch > 0 end), do: 0, else: min(wanted, count)
+    prefetch = if c.ample, do: wanted, else: share
+    claim = %{count: count, prefetch: prefetch, extra: c.open != %{}, overdue: false, undecodable: nil}
     %{c | last: c.last + 1, open: Map.put(c.open, c.last + 1, claim)}
   end
 
-  # Closes a claim that returned this many jobs. A worker that prefetches sends one claim at a time.
+  # Closes a claim that returned this many jobs. While prefetching is ample, the worker sends one claim at a time.
   @spec finish(t(), pos_integer(), non_neg_integer(), Kathikon.Prefetch.t()) :: t()
   def finish(c, number, jobs, prefetch) do
     {claim, open} = Map.pop!(c.open, number)
     backlog = jobs >= claim.count
     many_short_jobs = backlog and prefetch.concurrency > @few_slots and (prefetch.mean_us || 0) < @short_us
-    limit = if jobs == 0 or prefetch.limit > 0 or many_short_jobs, do: 1, else: min(c.limit + 1, @open_max)
-    %{c | open: open, limit: limit, backlog: backlog}
+    ample = prefetch.count >= prefetch.concurrency
+    limit = if jobs == 0 or ample or many_short_jobs, do: 1, else: min(c.limit + 1, @open_max)
+    %{c | open: open, limit: limit, backlog: backlog, ample: ample}
   end
 end

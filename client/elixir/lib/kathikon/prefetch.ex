@@ -13,7 +13,7 @@ defmodule Kathikon.Prefetch do
   # Jobs that have not started after this time are released.
   @wait_ms 100
 
-  # - count: the number of extra jobs for the pending or next claim
+  # - count: the number of extra jobs for the next claim
   # - mean_us: the moving average of the handlers' run time, or nil if it is unknown
   # - rejected: the cluster rejected the pending claim while it asked for extra jobs
   defstruct [:limit, :concurrency, :mean_us, :release_at, count: 0, rejected: false, tokens: []]
@@ -21,10 +21,6 @@ defmodule Kathikon.Prefetch do
 
   @spec new(non_neg_integer(), non_neg_integer()) :: t()
   def new(limit, concurrency), do: %__MODULE__{limit: limit, concurrency: concurrency}
-
-  # Lowers the number of extra jobs for the next claim.
-  @spec limit(t(), non_neg_integer()) :: t()
-  def limit(p, most), do: %{p | count: min(p.count, most)}
 
   @spec handler_took(t(), non_neg_integer() | nil) :: t()
   def handler_took(p, nil), do: p
@@ -36,24 +32,25 @@ defmodule Kathikon.Prefetch do
   @spec rejected(t()) :: t()
   def rejected(p), do: %{p | count: 0, rejected: true}
 
-  # Buffers a claim's extra jobs. `filled` is true if the claim returned a job for every free slot.
+  # Buffers a claim's extra jobs. `full` is true if the claim returned all the jobs that it asked for.
   # The caller receives :step when the jobs have waited too long.
   @spec claimed(t(), [String.t()], boolean()) :: t()
-  def claimed(p, tokens, filled) do
-    if tokens != [], do: Process.send_after(self(), :step, @wait_ms)
-    full = filled and length(tokens) == p.count
-    resize(%{p | tokens: tokens, release_at: now() + @wait_ms - 1}, full)
+  def claimed(p, [], full), do: resize(p, full, max(p.count, 1))
+
+  def claimed(p, tokens, full) do
+    Process.send_after(self(), :step, @wait_ms)
+    resize(%{p | tokens: p.tokens ++ tokens, release_at: now() + @wait_ms - 1}, full, 2 * p.count + 1)
   end
 
-  defp resize(%{rejected: true} = p, _) do
+  defp resize(%{rejected: true} = p, _, _) do
     Logger.warning(Error.upgrade_advice("kathikon: prefetching is off, because the cluster does not support it"))
     %{p | limit: 0, rejected: false}
   end
 
-  defp resize(p, true) when p.mean_us != nil,
-    do: %{p | count: Enum.min([p.limit, 2 * p.count + 1, trunc(p.concurrency * @horizon_us / max(p.mean_us, 1))])}
+  defp resize(p, true, grown) when p.mean_us != nil,
+    do: %{p | count: Enum.min([p.limit, grown, trunc(p.concurrency * @horizon_us / max(p.mean_us, 1))])}
 
-  defp resize(p, _), do: %{p | count: 0}
+  defp resize(p, _, _), do: %{p | count: 0}
 
   # Returns the job to start, the jobs to release, or nil if there is nothing to do.
   @spec next(t(), boolean(), boolean()) :: {:start, String.t(), t()} | {:release, [String.t()], t()} | nil

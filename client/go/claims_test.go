@@ -1,0 +1,48 @@
+package kathikon
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// afterFullClaim returns the state of a session with eight slots whose first claim was full.
+func afterFullClaim(isAmple bool) *claims {
+	session := &claims{most: maxOpenClaims, limit: 1}
+	session.finish(session.begin(8, 0), 8, false, isAmple)
+	return session
+}
+
+func TestOneOfSeveralOpenClaimsRequestsExtraJobsAndAtMostOneForEachOfItsSlots(t *testing.T) {
+	session := afterFullClaim(false)
+	if got := fmt.Sprint(session.begin(2, 7).prefetch, session.canBegin(), session.begin(6, 7).prefetch); got != "2 true 0" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestAmplePrefetchingSendsOneClaimAtATime(t *testing.T) {
+	session := afterFullClaim(true)
+	if got := fmt.Sprint(session.begin(2, 50).prefetch, session.canBegin()); got != "50 false" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestOnlyDeliveredExtraJobsMakePrefetchingAmple(t *testing.T) {
+	prefetch := prefetcher{limit: 10, meanTime: time.Microsecond}
+	var targets []int
+	for _, extra := range []int{0, 0, 0, 1, 0, 1, 0} {
+		prefetch.noteClaim(extra, true, 4)
+		targets = append(targets, prefetch.target)
+	}
+	if got := fmt.Sprint(targets); got != "[1 1 1 3 3 7 7]" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestPrefetchedJobsLeaveReservedSlotsToTheJobsOfAnOpenClaim(t *testing.T) {
+	e := &engine{Worker: &Worker{}, claims: claims{reserved: 2}, busy: 1}
+	e.Concurrency, e.prefetch.buffer = 3, []*Running{{since: time.Now().Add(time.Hour)}}
+	if e.startPrefetched(); len(e.prefetch.buffer) != 1 {
+		t.Error("the prefetched job has started")
+	}
+}
