@@ -24,6 +24,8 @@ enum cli_color { CLI_COLOR_AUTO, CLI_COLOR_ALWAYS, CLI_COLOR_NEVER };
 
 struct cli_command;
 
+#define CLI_DEFAULT_TIMEOUT_MS 30000u
+
 #define CLI_FLAGS_MAX 64u /* For one command, including aliases and the global flags. */
 
 /* The values of the flags of one table, which reveal that a repeated flag has lost a value. */

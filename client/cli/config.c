@@ -213,7 +213,7 @@ bool config_start(struct cli *cli)
     } variables[] = {{"KATHIKON_NODES", CLI_GLOBAL_NODES},
                      {"KATHIKON_TIMEOUT", CLI_GLOBAL_TIMEOUT},
                      {"KATHIKON_COLOR", CLI_GLOBAL_COLOR}};
-    cli->timeout_ms = 30000;
+    cli->timeout_ms = CLI_DEFAULT_TIMEOUT_MS;
     if (!apply_file(cli)) return false;
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
         const char *value = getenv(variables[i].name);

@@ -13,8 +13,19 @@ struct requests {
     const volatile sig_atomic_t *stop;
     uint64_t began_ms;  /* When the current request began. */
     uint64_t sample_ms; /* When to look for progress next. */
+    uint64_t moved_ms;  /* When the current request began, or its upload last advanced. */
     uint64_t acked_bytes;
 };
+
+/* Returns true if a slow commit keeps the source's transaction open, which can block a migration,
+ * and the user has not chosen a longer timeout. */
+static bool blocks_database(const struct requests *requests, uint64_t now_ms)
+{
+    const struct cli *cli = requests->cli;
+    return requests->source->renew != NULL && cli->timeout_ms <= CLI_DEFAULT_TIMEOUT_MS &&
+           now_ms >= requests->moved_ms + RELAY_SEND_MS &&
+           !dial_is_sending(&cli->client->engine.calls.dial, UINT32_MAX);
+}
 
 /* Supervises the current request, and returns when to run again. See shared_engine.h. */
 static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
@@ -23,7 +34,8 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
     const struct relay_source *source = requests->source;
     struct call_engine *calls = &requests->cli->client->engine.calls;
     bool is_sent = calls->open.sent.count > 0;
-    if (now_ms >= requests->began_ms + RELAY_SEND_MS && (!is_sent || *requests->stop != 0)) {
+    bool may_end = !is_sent || *requests->stop != 0 || blocks_database(requests, now_ms);
+    if (now_ms >= requests->began_ms + RELAY_SEND_MS && may_end) {
         call_engine_give_up(calls);
         return now_ms;
     }
@@ -32,6 +44,7 @@ static uint64_t watch(void *context, uint64_t now_ms, uint64_t due_ms)
         if (is_sent && acked_bytes >= requests->acked_bytes + PROGRESS_BYTES) {
             struct call *only = open_calls_overdue(&calls->open, UINT64_MAX);
             open_calls_set_deadline(&calls->open, only, now_ms + requests->cli->timeout_ms);
+            requests->moved_ms = now_ms;
             if (source->renew != NULL) source->renew(source->context);
         }
         requests->acked_bytes = acked_bytes;
@@ -46,7 +59,7 @@ static struct kth_client *request_begin(struct requests *requests)
     struct kth_client *client = requests->cli->client;
     client->engine.watch = watch;
     client->engine.watch_context = requests;
-    requests->began_ms = os_now_ms();
+    requests->began_ms = requests->moved_ms = os_now_ms();
     return client;
 }
 

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
-# Tests that the relay waits for a slow commit as long as KATHIKON_TIMEOUT allows.
+# Tests that the relay waits for a slow commit as long as KATHIKON_TIMEOUT allows, and that by default it spares the database.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/postgres.sh
+. "$root/tests/integration/shell/postgres.sh"
 cd "$scratch" || exit 1
 
 delay_syncs() { # MILLISECONDS
@@ -24,5 +26,23 @@ delay_syncs 7000
 KATHIKON_TIMEOUT=5m quietly unless_hung "$kathikon" relay --spool spool --exit-when-idle 1ms
 ! contains said 'the node did not respond in time' || fail "the relay gave up early: $(cat said)"
 [ ! -e spool/1.jobs ] || fail "the job stays: $(cat said)"
-stop_node node KILL
 passed 'the relay waits for a slow commit'
+
+postgres_make
+postgres_start
+postgres_database
+quietly sql "SELECT kathikon_enqueue('w')"
+KATHIKON_TIMEOUT=5m quietly unless_hung "$kathikon" relay --from '' --exit-when-idle 1ms
+! contains said 'the node did not respond in time' || fail "the outbox relay gave up early: $(cat said)"
+passed 'an outbox relay also waits, if the timeout is longer than the default'
+
+delay_syncs 3600000
+quietly sql "SELECT kathikon_enqueue('w')"
+"$kathikon" relay --from '' 2>relay.log &
+relay=$!
+within 60 contains relay.log _away || fail "the relay does not report the hung commit: $(cat relay.log)"
+! grep idle-in-transaction postgres.log || fail 'PostgreSQL had to end the transaction'
+kill "$relay"
+stop_node node KILL
+postgres_stop
+passed 'by default, an outbox relay ends its transaction during a hung commit'
