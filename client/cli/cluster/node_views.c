@@ -102,6 +102,20 @@ void node_views_add_members(struct node_views *views, const struct kth_member_li
     ask_all(views, first);
 }
 
+void node_views_refresh(struct node_views *views)
+{
+    for (size_t i = 0; i < views->count; i++) {
+        struct node_view *view = &views->at[i];
+        if (view->list == NULL && !view->has_rejected_login) continue;
+        struct node_view empty = {0};
+        memcpy(empty.address, view->address, sizeof(empty.address));
+        kth_member_list_free(view->list);
+        kth_client_close(view->client, 0);
+        *view = empty;
+    }
+    ask_all(views, 0);
+}
+
 void node_views_free(struct node_views *views)
 {
     for (size_t i = 0; i < views->count; i++) {

@@ -36,6 +36,9 @@ void node_views_free(struct node_views *views);
 void node_views_add_members(struct node_views *views, const struct kth_member_list *list,
                             uint64_t cluster_id);
 
+/* Asks the nodes that have responded again. The other nodes keep their errors, and cause no delay. */
+void node_views_refresh(struct node_views *views);
+
 /* Returns the view of @member of cluster @cluster_id, or else the view of whatever is at the member's
  * address. Returns NULL if there is neither. */
 const struct node_view *node_views_find(const struct node_views *views,

@@ -33,12 +33,8 @@ static enum progress progress_of(const struct check *check, const struct kth_mem
     return self->applied_index >= check->index ? APPLIED : BEHIND;
 }
 
-/* Asks all nodes, and returns true if one of them responds but is behind. */
-static bool ask_nodes(const struct cli *cli, struct check *check)
+static bool is_any_node_behind(const struct check *check)
 {
-    if (check->views != NULL) node_views_free(check->views);
-    check->views = node_views_new(cli, 0, check->timeout_ms);
-    node_views_add_members(check->views, check->members, check->cluster_id);
     for (size_t i = 0; i < check->members->count; i++) {
         if (progress_of(check, &check->members->members[i]) == BEHIND) return true;
     }
@@ -88,9 +84,14 @@ void revocation_check(const struct cli *cli, const struct kth_member_list *membe
         if (kth_cluster(cli->client, &current) == KTH_OK) check.members = current;
     }
     if (check.members->count > 1) {
-        for (int pause_ms = FIRST_PAUSE_MS; ask_nodes(cli, &check) && os_now_ms() < end_ms;) {
+        check.views = node_views_new(cli, 0, check.timeout_ms);
+        node_views_add_members(check.views, check.members, check.cluster_id);
+        /* A hung node can use up the whole wait, so the others always get a second chance. */
+        for (int pause_ms = FIRST_PAUSE_MS; is_any_node_behind(&check);
+             pause_ms += FIRST_PAUSE_MS) {
             (void)poll(NULL, 0, pause_ms);
-            pause_ms += FIRST_PAUSE_MS;
+            node_views_refresh(check.views);
+            if (os_now_ms() >= end_ms) break;
         }
         warn(&check);
         node_views_free(check.views);

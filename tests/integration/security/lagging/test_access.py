@@ -1,5 +1,6 @@
 """Tests that a lagging node acts only for valid access tokens, and that changes of access cost no lease."""
 import json
+import signal
 import subprocess
 import sys
 import unittest
@@ -131,7 +132,7 @@ class LaggingNodeTest(unittest.TestCase):
             self.cluster.output(f"user set app {RIGHTS} {grant}")
             self.check_workers()
 
-    def test_a_revocation_names_only_the_node_that_is_down(self):
+    def test_a_revocation_names_only_the_node_that_hangs_or_is_down(self):
         def named_nodes(is_own):
             token = self.cluster.output("user token admin")
             done = self.cluster.run(f"user revoke admin {self.token_id(token)}", token if is_own else None)
@@ -140,5 +141,7 @@ class LaggingNodeTest(unittest.TestCase):
 
         # A busy machine can delay any node beyond the CLI's wait.
         wait_for(lambda: named_nodes(False) == named_nodes(True) == [])
+        self.cluster.third.process.send_signal(signal.SIGSTOP)
+        wait_for(lambda: all(named_nodes(False) == [3] for _ in range(2)))
         self.cluster.third.kill()
         wait_for(lambda: named_nodes(False) == named_nodes(True) == [3])
