@@ -6,6 +6,8 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+from languages.tables import TITLES
+
 RELEASE = re.findall(r'NODE_VERSION "([\d.]+)', (Path(__file__).resolve().parents[2] / "node/version.h").read_text())[0]
 
 
@@ -22,11 +24,11 @@ def replace(path: Path, mark: str, text: str) -> None:
     path.write_text(before + text + after, encoding="utf-8")
 
 
-def write_between(path: Path, mark: str, output: Callable[..., None], *what: object) -> None:
-    """Replaces a whole part with what output(*what) prints."""
+def write_between(path: Path, mark: str, output: Callable[..., None], *what: object, versions: str = "") -> None:
+    """Replaces a whole part with what output(*what) prints. `versions` names the other software that was measured."""
     with contextlib.redirect_stdout(io.StringIO()) as text:
         output(*what)
-    replace(path, mark, f"{text.getvalue()}\nMeasured on release {RELEASE}.\n")
+    replace(path, mark, f"{text.getvalue()}\nMeasured on release {RELEASE}{versions and ', with '}{versions}.\n")
 
 
 def format_row(*cells: str) -> str:
@@ -51,28 +53,30 @@ def update_rows(path: Path, mark: str, rows: Mapping[str, Sequence[str | None]])
     replace(path, mark, text)
 
 
+def read_comparisons(page: Path, synced: int) -> dict[tuple[str, str], tuple[str, str]]:
+    """Returns Kathikon's rate and the ratio of each row in one language table, keyed by the workload and the other queue."""
+    [table] = (part for part in split(page, "languages")[1].split("\n\n") if part.startswith(f"| {TITLES[synced]} |"))
+    rows = re.findall(r"(?m)^\| \S+ (.+) \| (\S+) \| (\S+): \S+ \| (\S+) ", table)
+    return {(workload, peer): (ours, f"{ratio}×") for workload, ours, peer, ratio in rows}
+
+
 def write_headline(root: Path) -> None:
     """Copies the README's figures from the benchmark page, so that the two always agree."""
     page = root / "docs/benchmarks.md"
-    throughput, languages, failover = (read_rows(page, mark) for mark in ("throughput", "languages", "failover"))
-    [(cores, release)] = re.findall(r"(?s)on (\d+) cores.*release (\S+)\.", split(page, "throughput")[1])
-    releases = {release}
-    text = format_row("Jobs per second", "Kathikon", "Compared with") + "|---|---|---|\n"
-    for label, our_settings, their_settings in (
-            ("JavaScript worker, concurrency 4", " (default)", "concurrency 4"), ("JavaScript worker, concurrency 100", "", "concurrency 100"),
-            ("Ruby worker, concurrency 4", " (default)", "concurrency 4"), ("Ruby worker, concurrency 25", "", "concurrency 25"),
-            ("Python worker, concurrency 4", " (default)", "solo pool, prefetch 64"),
-            ("JavaScript enqueue, 1 caller", "", "1 caller"), ("Ruby enqueue, 1 caller", "", "1 caller")):
-        ours, theirs, _, release = (cell.removesuffix(" jobs/s") for cell in languages[label])
-        peer, rate = theirs.split(": ")
-        text += format_row(label + our_settings, ours, f"{rate} ({peer}, {their_settings})")
-        releases.add(release)
-    for label in "Enqueue, 64 connections", "End to end, 32 producers and 32 workers":
-        text += format_row(f"C {label.lower()}", throughput[label][0], "-")
+    throughput, failover = (read_rows(page, mark) for mark in ("throughput", "failover"))
+    [cores] = re.findall(r"on (\d+) cores", split(page, "throughput")[1])
+    peers = "BullMQ", "Sidekiq", "pg-boss", "graphile-worker"
+    text = format_row("Kathikon", "Jobs/s in JavaScript", *(f"vs {peer}" for peer in peers)) + "|---" * 6 + "|\n"
+    for synced, batching in (3, "worker, both sides batching"), (0, "worker with `prefetch`"):
+        found = read_comparisons(page, synced)
+        text += f"| **{TITLES[synced]}** |{'|' * 5}\n"
+        for workload, label in ("worker", "Default worker"), (batching, batching.capitalize()), ("enqueue, 1 caller", "Single caller"):
+            rate = next((found[workload, peer][0] for peer in peers if peer != "Sidekiq" and (workload, peer) in found), "-")
+            text += format_row(label, rate, *(found.get((workload, peer), "--")[1] for peer in peers))
     crash, silent = failover["The leader crashes"], failover["The leader stops responding"]
-    measured = " and ".join(sorted(releases | {crash[-1], silent[-1]}))
+    releases = {crash[-1], silent[-1], *(re.findall(r"on release ([\d.]*\d)", split(page, mark)[1])[0] for mark in ("throughput", "languages"))}
     replace(root / "README.md", "headline", f"""{text}
-In these [benchmarks](docs/benchmarks.md) of {measured}, jobs do nothing, and all processes share {cores} cores. Kathikon's three nodes sync
-every write, whereas the other queues use one Redis server that persists nothing. **Default workers and single callers are slower** than
-BullMQ and Sidekiq. Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
+In these [benchmarks](docs/benchmarks.md) of {" and ".join(sorted(releases))}, jobs do nothing, workers have four slots, and all processes share {cores} cores.
+Kathikon's three nodes always sync, so **default workers and single callers are slower** than on Redis without persistence. From C, 64
+connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s. Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
 """)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from languages import tables as language_tables  # noqa: E402
+from languages.rows import ROWS  # noqa: E402
 from pages import RELEASE, update_rows, write_between, write_headline  # noqa: E402
 
 # The phases that run on every system. The other systems have no con-ahead64 phase, so it is compared with their con-conc64.
@@ -445,10 +446,21 @@ def print_failover(lines):
             row(label, *(figure(median(lines.get((peer, phase), []), "value")) for peer in systems))
 
 
+def publish_languages(page: Path, languages: list[dict]) -> None:
+    """Replaces all language tables. If a row was measured twice, its last result counts."""
+    measured = {(line["row"], line["peer"]): line for line in languages if "theirs" in line or not line["peer"]}
+    lines = [measured[row.name, row.peer] for row in ROWS if (row.name, row.peer) in measured]
+    if not lines:
+        return
+    if missing := [row.name for row in ROWS if (row.name, row.peer) not in measured]:
+        print(f"The language tables omit these rows, which were not measured: {' '.join(missing)}", file=sys.stderr)
+    write_between(page, "languages", language_tables.print_published, lines, versions=language_tables.versions(lines))
+
+
 def publish(root: Path, headers: list[dict], lines: dict, languages: list[dict]) -> None:
     page, details = root / "docs/benchmarks.md", root / "tests/bench/results.md"
     update_rows(page, "latency", latency_rows(lines))
-    update_rows(page, "languages", language_tables.published_rows(languages))
+    publish_languages(page, languages)
     update_rows(page, "failover", {
         label: [figure(median(lines[peer, phase], "value")) if (peer, phase) in lines else None for peer in (OURS, "nats-3", "rabbitmq-3")]
         for phase, label in FAILOVERS.items() if (OURS, phase) in lines})

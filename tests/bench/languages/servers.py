@@ -106,7 +106,7 @@ class Redis:
     def __init__(self, stack, system, synced):
         self.port, *self.replicas = reserve_ports(stack, max(synced, 1))
         self.list = self.LISTS[system]
-        self.environment = {"REDIS_PORT": str(self.port), "REDIS_WAIT": "1" if self.replicas else ""}
+        self.environment = {"REDIS_PORT": str(self.port), "REDIS_SYNCED": str(synced)}
         self.processes = []
         for port in self.port, *self.replicas:
             folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))

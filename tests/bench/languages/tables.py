@@ -2,6 +2,8 @@
 
 NAMES = {"javascript": "JavaScript", "ruby": "Ruby", "python": "Python", "go": "Go", "elixir": "Elixir",
          "bullmq": "BullMQ", "sidekiq": "Sidekiq", "celery": "Celery", "pgboss": "pg-boss", "graphile": "graphile-worker"}
+# The published tables, by the number of synced servers on each side.
+TITLES = {3: "Three synced servers each", 1: "One synced server each", 0: "Against Redis without persistence"}
 
 
 def print_row(*cells):
@@ -14,19 +16,20 @@ def print_title(*cells):
 
 
 def describe(line):
+    """Returns the workload and the settings that are not Kathikon's defaults."""
     if line["load"] == "latency":
         return "enqueue to start (p50)"
-    if line["job_ms"]:
-        return f"worker, concurrency {line['concurrency']}, {line['job_ms']} ms jobs"
-    if line["concurrency"] == 1 and line["peer"] == "libkathikon":
-        return "enqueue, 1 caller at the leader"
     if line["load"] == "enqueue":
         return "enqueue, 1 caller" if line["concurrency"] == 1 else f"enqueue, {line['concurrency']} callers"
-    return f"worker, concurrency {line['concurrency']}" + (f", `prefetch` {line['prefetch']}" if line["prefetch"] else "")
+    if line["job_ms"]:
+        return f"worker, {line['job_ms']} ms jobs"
+    if line["prefetch"]:
+        return "worker, both sides batching" if line["synced"] else "worker with `prefetch`"
+    return "worker" if line["concurrency"] == (10 if line["language"] == "elixir" else 4) else f"worker, concurrency {line['concurrency']}"
 
 
 def value(line, side):
-    return f"{line[side]['value']:.1f} ms" if line["load"] == "latency" else f"{line[side]['value']:,.0f} jobs/s"
+    return f"{line[side]['value']:.1f} ms" if line["load"] == "latency" else f"{line[side]['value']:,.0f}"
 
 
 def comparison(line):
@@ -38,11 +41,13 @@ def comparison(line):
 
 
 def costs(side):
-    return f"{side['client_us']:.0f} + {side['server_us']:.0f} us, {side['requests']:.3f}" if "requests" in side else "-"
+    if "requests" not in side:
+        return "-"
+    return f"{side['client_us']:.0f} + {side['server_us']:.0f} us" + (f", {side['requests']:.3f}" if side["requests"] else "")
 
 
 def print_details_title():
-    print_title("row", "Kathikon", "other", "ratio (90% interval)", "target", "our client + server CPU, requests per job", "theirs")
+    print_title("row", "Kathikon, jobs/s", "other", "ratio (90% interval)", "target", "our client + server CPU, requests per job", "theirs")
 
 
 def print_details(line):
@@ -50,6 +55,17 @@ def print_details(line):
     print_row(line["row"], *comparison(line), target, costs(line["ours"]), costs(line.get("theirs", {})))
 
 
-def published_rows(lines: list[dict]) -> dict[str, tuple[str, str, str]]:
-    """Returns the comparisons with other queues and libkathikon, but not those with earlier releases."""
-    return {f"{NAMES[line['language']]} {describe(line)}": comparison(line) for line in lines if "theirs" in line and line["peer"] in NAMES}
+def print_published(lines: list[dict]) -> None:
+    for synced, title in TITLES.items():
+        if synced != next(iter(TITLES)):
+            print()
+        print_title(title, "Kathikon", "Compared with", "Ratio (90% interval)")
+        for line in lines:
+            if line["synced"] == synced:
+                print_row(f"{NAMES[line['language']]} {describe(line)}", *comparison(line))
+
+
+def versions(lines: list[dict]) -> str:
+    """Returns the other queues, runtimes and servers that were measured, with their versions."""
+    found = {f"{name} {version}" for line in lines for name, version in line["versions"].items()}
+    return ", ".join(sorted(found, key=str.lower))

@@ -30,28 +30,34 @@ async function kathikon() {
   };
 }
 
-// BullMQ cannot wait for replicas, so this holds each script's reply until a pipelined WAIT returns. Concurrent scripts share one WAIT.
+// BullMQ cannot wait for replicas, so this holds each script's reply until a WAIT returns. The scripts of one event-loop iteration
+// share that WAIT, and go out in one write with it.
 function waitForReplica({prototype}) {
   const send = prototype.sendCommand;
   prototype.sendCommand = function (command, stream) {
-    const reply = send.call(this, command, stream);
-    if (!command.name.startsWith("eval")) return reply;
-    this.sharedWait = this.sharedWait ?? nextIteration().then(() => {
-      this.sharedWait = null;
-      return this.wait(1, 0);
-    });
-    return Promise.all([reply, this.sharedWait]).then(([value]) => value);
+    if (!command.name.startsWith("eval")) return send.call(this, command, stream);
+    if (!this.sharedWait) {
+      this.stream.cork();
+      this.sharedWait = nextIteration().then(() => {
+        const confirmed = this.wait(1, 0);
+        this.sharedWait = null;
+        this.stream.uncork();
+        return confirmed;
+      });
+    }
+    return Promise.all([send.call(this, command, stream), this.sharedWait]).then(([value]) => value);
   };
 }
 
 function bullmq() {
   const {Queue, Worker} = load("bullmq");
-  if (process.env.REDIS_WAIT && mode !== "fill") waitForReplica(load("ioredis").Redis);
+  const synced = Number(process.env.REDIS_SYNCED);
+  if (synced > 1 && mode !== "fill") waitForReplica(load("ioredis").Redis);
   const connection = {host: "127.0.0.1", port: Number(process.env.REDIS_PORT)};
   const jobs = new Queue(queue, {connection});
   return {
     enqueue: (t) => jobs.add("noop", {t, pad}),
-    work: () => new Worker(queue, (job) => noop(job.data), {connection, concurrency: count}),
+    work: () => new Worker(queue, (job) => noop(job.data), {connection, concurrency: count, ...(synced && {removeOnComplete: {count: 0}})}),
     addThousand: () => jobs.addBulk(thousand({name: "noop", data: {t: 0, pad}})),
   };
 }
