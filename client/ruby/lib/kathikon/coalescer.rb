@@ -18,17 +18,19 @@ module Kathikon
     # One caller's job. `state` is :waiting, :sending or :done. `outcome` is the node's row or the
     # shared request's error. It stays nil if the job must be sent again, alone.
     class Call
-      attr_reader :text, :since, :changed
+      attr_reader :text, :since
       attr_accessor :state, :outcome
 
       def initialize(text)
-        @text, @since, @changed, @state = text, Kathikon.now, ConditionVariable.new, :waiting
+        @text, @since, @state = text, Kathikon.now, :waiting
       end
+
+      def changed = @changed ||= ConditionVariable.new # most callers never wait
     end
 
     def initialize(transport)
       @transport, @lock, @paused_until = transport, Mutex.new, 0.0
-      @waiting, @sending, @process = [], {}, Kathikon.process_key
+      reset
     end
 
     # Enqueues the job with the given JSON text. Returns or raises what a request for that job alone would.
@@ -43,6 +45,10 @@ module Kathikon
 
     private
 
+    def reset
+      @waiting, @sending, @process = [], {}.compare_by_identity, Kathikon.process_key
+    end
+
     def post(text, timeout) = @transport.call("POST", "/v1/jobs", text, timeout: timeout)
 
     # Returns when this caller or another has sent the job.
@@ -55,7 +61,8 @@ module Kathikon
 
     # Returns the calls to send, or nil if another caller has dealt with this one.
     def wait_for_turn(call, timeout)
-      @waiting, @sending, @process = [], {}, Kathikon.process_key unless @process == Kathikon.process_key # a fork has none of its parent's callers
+      return @sending[call] = [call] if @sending.empty? && @waiting.empty?
+      reset unless @process == Kathikon.process_key # a fork has none of its parent's callers
       @waiting << call
       until call.state == :done
         waited, hold = Kathikon.now - call.since, [HOLD * @sending.size, WAIT_MAX].min
@@ -80,7 +87,8 @@ module Kathikon
       call.state = :done
       calls = @sending.delete(call)
       @waiting.first&.changed&.signal
-      calls&.each do |sent|
+      return if calls.nil? || calls.size == 1 # no other job was sent
+      calls.each do |sent|
         sent.state = :done
         sent.changed.signal
       end

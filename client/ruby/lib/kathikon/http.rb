@@ -9,21 +9,39 @@ module Kathikon
     def to_s = host.include?(":") ? "[#{host}]:#{port}" : "#{host}:#{port}"
   end
 
-  # An HTTP response. The client reads only a few headers, so they are found on demand in the `head`.
-  # `address` is the Addrinfo that responded.
+  # The text of a response's head, with the values that the client reads from every response.
+  class ResponseHead < String
+    attr_reader :status, :cluster_id, :content_length, :chunked, :keep_alive, :from_node
+
+    def initialize(text, status)
+      super(text)
+      @status = status
+      @cluster_id = self[/\nKathikon-Cluster:[ \t]*([!-~]{1,64})/i, 1]
+      @content_length = self[/\nContent-Length:[ \t]*(\d+)[ \t]*\r/i, 1]&.to_i
+      @chunked = match?(/\nTransfer-Encoding:[^\r]*chunked/i)
+      @keep_alive = start_with?("HTTP/1.1") && !match?(/\nConnection:[^\r]*close/i)
+      type = status < 300 ? %r{\nContent-Type:[ \t]*application/json[; \r]}i : %r{\nContent-Type:[ \t]*application/problem\+json[; \r]}i
+      @from_node = match?(type)
+    end
+  end
+  private_constant :ResponseHead
+
+  # An HTTP response. `address` is the Addrinfo that responded.
   Response = Struct.new(:status, :head, :body, :address) do
     def content = body.empty? ? nil : JSON.parse(body, max_nesting: 1000)
     def status_line = head[/\A[ -~]{1,200}/]
-    def cluster_id = head[/\nKathikon-Cluster:[ \t]*([!-~]{1,64})/i, 1]
+    def cluster_id = parsed_head.cluster_id
     def retry_after = head[/\nRetry-After:[ \t]*(\d+)/i, 1].to_i
-    def content_length = head[/\nContent-Length:[ \t]*(\d+)[ \t]*\r/i, 1]&.to_i
-    def chunked? = head.match?(/\nTransfer-Encoding:[^\r]*chunked/i)
-    def keep_alive? = head.start_with?("HTTP/1.1") && !head.match?(/\nConnection:[^\r]*close/i)
+    def content_length = parsed_head.content_length
+    def chunked? = parsed_head.chunked
+    def keep_alive? = parsed_head.keep_alive
 
     # Returns whether the response has the API's content type. Any other response comes from a proxy.
-    def from_node?
-      head.match?(status < 300 ? %r{\nContent-Type:[ \t]*application/json[; \r]}i : %r{\nContent-Type:[ \t]*application/problem\+json[; \r]}i)
-    end
+    def from_node? = parsed_head.from_node
+
+    private
+
+    def parsed_head = head.is_a?(ResponseHead) ? head : ResponseHead.new(head, status)
   end
 
   # The request did not reach the node, so nothing changed.
@@ -127,8 +145,7 @@ module Kathikon
     def read_bytes(count, timer)
       check_size(count)
       read_more(timer) or raise EOFError, "the response was truncated" while @input.bytesize < count
-      bytes, @input = @input.byteslice(0, count), @input.byteslice(count..)
-      bytes
+      @input.slice!(0, count)
     end
 
     def read_through(separator, timer)
@@ -141,8 +158,11 @@ module Kathikon
 
     def read_head(timer)
       head = read_through("\r\n\r\n", timer)
-      raise IOError, "the response is not HTTP" unless head.match?(%r{\AHTTP/1\.[01] \d{3}})
-      Response.new(head.byteslice(9, 3).to_i, head)
+      unless head == @head # similar responses within one second have the same head
+        raise IOError, "the response is not HTTP" unless head.match?(%r{\AHTTP/1\.[01] \d{3}})
+        @head = ResponseHead.new(head, head.byteslice(9, 3).to_i)
+      end
+      Response.new(@head.status, @head)
     end
 
     def read_body(response, timer)

@@ -36,13 +36,14 @@ module Kathikon
   def self.check_json(value, depth = 0)
     raise TypeError, "not JSON serializable: the value is circular or more than #{JSON_DEPTH_MAX} levels deep" if depth > JSON_DEPTH_MAX
     case value
+    when String, Integer then value
     when Hash
       value.each do |key, item|
         raise TypeError, "not JSON serializable: the key #{key.inspect[0, 200]} is not a string" unless key.is_a?(String) || key.is_a?(Symbol)
         check_json(item, depth + 1)
       end
     when Array then value.each { |item| check_json(item, depth + 1) }
-    when nil, true, false, String, Symbol, Integer, Float then value
+    when nil, true, false, Symbol, Float then value
     else raise TypeError, "not JSON serializable: an instance of #{value.class}"
     end
   end
@@ -92,13 +93,14 @@ module Kathikon
       cluster, failed, maybe_done, last_error, foreign, wait_until = settings.cluster, 0, false, nil, {}, Kathikon.now + wait
       first = endpoint = cluster.first # other threads change `first` during this call
       moved = false
-      loop do
+      while true # unlike `loop`, this needs no block, from which a return is slow
         began, retry_after, held = Kathikon.now, 0, [wait_until - Kathikon.now, 0.0].max
         content = content_of(body, held)
         try_timeout, timer = plan_try(endpoint, content, wait_until + timeout - began - held, held, failed, moved)
         foreign.delete(endpoint)
         begin
-          response = endpoint.send_request(method, *encode(method, path, content, query, headers, held, try_timeout), timer)
+          target, all_headers, text = encode(method, path, content, query, headers, held, try_timeout)
+          response = endpoint.send_request(method, target, all_headers, text, timer)
           cluster.first = endpoint if response.status < 300 && failed.positive?
           return accept(response, cluster, endpoint, maybe_done) if response.status < 300
           error, retry_after = error_for(response), response.retry_after
@@ -132,10 +134,14 @@ module Kathikon
     # unknown if an earlier try may have taken effect.
     def accept(response, cluster, endpoint, maybe_done)
       cluster.id, content = response.cluster_id || cluster.id, response.content
-      unanswered = response.status == 207 ? content.fetch("jobs", []).select { |row| RETRIED.include?(row["status"]) } : []
-      unanswered.each { |row| row["status"] = 504 } if maybe_done
-      endpoint.leave_address if unanswered.any?
-      unanswered.any? ? cluster.leave(endpoint) : cluster.nearest.note_success
+      unanswered = content.fetch("jobs", []).select { |row| RETRIED.include?(row["status"]) } if response.status == 207
+      if unanswered&.any?
+        unanswered.each { |row| row["status"] = 504 } if maybe_done
+        endpoint.leave_address
+        cluster.leave(endpoint)
+      else
+        cluster.nearest.note_success
+      end
       content
     end
 
@@ -166,7 +172,7 @@ module Kathikon
     # Returns the timeout for one try. A node may hang, so this leaves time for any other node.
     def try_timeout(left, failed, has_alternative)
       return [left, TIMEOUT_MAX].min unless has_alternative
-      [left / 2, NODE_TIMEOUT * (2.0**(failed / settings.cluster.endpoints.size)), TIMEOUT_MAX].min
+      [left / 2, NODE_TIMEOUT * (1 << [failed / settings.cluster.endpoints.size, 30].min), TIMEOUT_MAX].min
     end
 
     def upload?(content) = content.is_a?(String) && content.bytesize > UPLOAD_BYTES
@@ -186,7 +192,7 @@ module Kathikon
 
     # Returns the target, headers and body for one try. `held` is the remaining long-poll time.
     def encode(method, path, body, query, headers, held, try_timeout)
-      if "#{method}#{path}".match?(/[\x00-\x20\x7f]/)
+      if "#{method}#{path}".count("\x00-\x20\x7f").positive? # faster than a regular expression
         raise Invalid.new("#{method} #{path.inspect} contains a space or a control character; percent-encode the path", field: "path")
       end
       if held.positive?

@@ -29,7 +29,7 @@ module Kathikon
       since = now = Kathikon.now
       limit, @suspected_at = [since + @seconds, @deadline].min, nil
       while now < limit
-        return if yield((check_silence(since, now) || @seconds).clamp(0.0, limit - now))
+        return if yield([check_silence(since, now) || @seconds, limit - now].min)
         now = Kathikon.now
       end
       raise IOError, "timed out"
