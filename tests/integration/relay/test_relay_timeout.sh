@@ -28,7 +28,7 @@ KATHIKON_TIMEOUT=5m quietly unless_hung "$kathikon" relay --spool spool --exit-w
 [ ! -e spool/1.jobs ] || fail "the job stays: $(cat said)"
 passed 'the relay waits for a slow commit'
 
-postgres_make
+postgres_make "log_min_messages = warning"
 postgres_start
 postgres_database
 quietly sql "SELECT kathikon_enqueue('w')"
