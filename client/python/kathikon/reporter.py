@@ -30,11 +30,12 @@ class Reporter:
     the job's new state, or None if the outcome was not stored.
 
     Use it only from the engine's event loop. `post` sends a request with a multiple of the usual timeout, and `spawn` starts a task.
+    While `is_busy` returns true, each verb has only one request in flight, because a request costs as much CPU time as several short jobs.
     """
 
     def __init__(self, post: Callable[[str, Any, int], Awaitable[Any]], spawn: Callable[[Coroutine[Any, Any, Any]], object],
-                 on_reported: Callable[[str, str | None], None]) -> None:
-        self._post, self._spawn, self._on_reported = post, spawn, on_reported
+                 on_reported: Callable[[str, str | None], None], is_busy: Callable[[], bool]) -> None:
+        self._post, self._spawn, self._on_reported, self._is_busy = post, spawn, on_reported, is_busy
         self._waiting: dict[str, deque[Report]] = {"complete": deque(), "release": deque()}
         self._senders = dict.fromkeys(self._waiting, 0)
         self._warn = Throttled().warn
@@ -45,7 +46,7 @@ class Reporter:
             self._spawn(self.send(id, token, verb, fields))
             return
         self._waiting[verb].append(Report(id, token, fields))
-        if self._senders[verb] < SENDERS_MAX:
+        if self._senders[verb] < self._senders_max():
             self._senders[verb] += 1
             self._spawn(self._drain(verb))
 
@@ -62,6 +63,9 @@ class Reporter:
             log.warning("job %s: the outcome was not recorded: %s", id, error)
         finally:
             self._on_reported(token, state)
+
+    def _senders_max(self) -> int:
+        return 1 if self._is_busy() else SENDERS_MAX
 
     async def _post_one(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> str | None:
         """Return the job's new state."""
@@ -87,7 +91,7 @@ class Reporter:
     async def _drain(self, verb: str) -> None:
         """Send bulk requests until no report waits. A report that the cluster does not confirm is sent again alone."""
         try:
-            while reports := _take(self._waiting[verb]):
+            while self._senders[verb] <= self._senders_max() and (reports := _take(self._waiting[verb])):
                 for report, state in zip(reports, await self._post_bulk(verb, reports)):
                     if state:
                         self._on_reported(report.token, state)
