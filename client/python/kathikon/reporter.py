@@ -46,9 +46,13 @@ class Reporter:
             self._spawn(self.send(id, token, verb, fields))
             return
         self._waiting[verb].append(Report(id, token, fields))
-        if self._senders[verb] < self._senders_max():
+        if not self.would_queue(verb):
             self._senders[verb] += 1
             self._spawn(self._drain(verb))
+
+    def would_queue(self, verb: str) -> bool:
+        """Return whether a report would have to wait for a request in flight."""
+        return self._senders.get(verb, 0) >= self._senders_max()
 
     async def send(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
         """Report one outcome, retrying until a node responds. An invalid outcome is replaced once with a simpler one."""

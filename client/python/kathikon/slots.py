@@ -26,12 +26,13 @@ class Slots:
 
     `do` and `on_error` are called in pool threads. `on_outcome` is called once for each job, `on_time_limits` before
     jobs with a time limit start, and `on_hung` when a handler reaches its time limit or returns after that.
+    `on_delivered` follows the outcomes of the handlers that have ended together.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, concurrency: int, prefetch: int, *, do: Callable[[Attempt], Outcome | None],
                  on_error: Callable[[BaseException, Attempt | None], None], on_outcome: Callable[[ClaimedJob, Outcome | None], None],
-                 on_time_limits: Callable[[], None], on_hung: Callable[[], None]) -> None:
-        self.threads = Threads(loop)
+                 on_time_limits: Callable[[], None], on_hung: Callable[[], None], on_delivered: Callable[[], None] = lambda: None) -> None:
+        self.threads = Threads(loop, on_delivered)
         self.prefetch = Prefetch(prefetch, concurrency)
         self.unsupported = Unsupported()
         self._loop, self._concurrency, self._do = loop, concurrency, do

@@ -3,12 +3,15 @@ import asyncio
 import unittest
 from unittest import mock
 
-from kathikon import task
+from kathikon import Client, task
 from kathikon.claims import Claims
 from kathikon.held import ClaimedJob
+from kathikon.places import Work
+from kathikon.plan import plan_pools
 from kathikon.prefetch import Prefetch
 from kathikon.slots import Slots
 from kathikon.task import tasks
+from kathikon.worker_pool import WorkerPool
 
 
 def claims(prefetch, *are_full):
@@ -91,3 +94,40 @@ class SlotsTest(unittest.IsolatedAsyncioTestCase):
             seen.append(await outcomes.get())
             slots.fill()
         self.assertEqual(seen[1:], [("fail", {"reason": "cancelled", "confirm_cancel": True}), None, ("complete", {})])
+
+
+class RefillTest(unittest.IsolatedAsyncioTestCase):
+    """A pool with one slot and no dispatcher holds four jobs. Its reports are never sent."""
+
+    async def asyncSetUp(self):
+        self.enterContext(mock.patch("kathikon.slots.WAIT_MAX", 3600))
+        self.enterContext(mock.patch.dict(tasks, clear=True))
+        task("w")(lambda: None)
+        self.engine = mock.Mock(loop=asyncio.get_running_loop(), ttl_ms=3_600_000, spawn=lambda work: work.close())
+        self.engine.is_stopping.return_value = False
+        self.pool = WorkerPool(self.engine, 0, plan_pools(Client(), ["q"], False, 1)[0], 10)
+        self.run_in_thread = self.enterContext(mock.patch.object(self.pool.slots.threads, "run"))
+        job = {"id": "1", "worker": "w", "queue": "q", "attempt": 1, "max_attempts": 2, "tags": [], "lease_ms": 3_600_000}
+        self.pool.slots.add([self.pool._take({**job, "token": token}, float("inf")) for token in "abcd"])
+
+    def finish(self, verb):
+        """Ends the running handler, and returns what starts the next job."""
+        started, work = self.run_in_thread.call_count, Work(*self.run_in_thread.call_args.args)
+        work.outcome = verb, {}
+        self.pool._changed.clear()
+        self.pool.slots.threads._ended.append(work)
+        self.pool.slots.threads._deliver()
+        if self.run_in_thread.call_count > started:
+            return "refill"
+        if self.pool._changed.is_set():
+            self.pool.slots.fill()
+            return "dispatcher"
+        return None
+
+    async def test_only_a_report_that_must_wait_lets_the_next_job_start_at_once(self):
+        self.assertEqual([self.finish(verb) for verb in ("complete", "complete", "snooze")], ["dispatcher", "refill", "dispatcher"])
+
+    async def test_no_job_starts_after_a_handler_has_stopped_the_worker(self):
+        self.finish("complete")
+        self.engine.is_stopping.return_value = True
+        self.assertIsNone(self.finish("complete"))
