@@ -40,7 +40,7 @@ delay_syncs 3600000
 quietly sql "SELECT kathikon_enqueue('w')"
 "$kathikon" relay --from '' 2>relay.log &
 relay=$!
-within 60 contains relay.log _away || fail "the relay does not report the hung commit: $(cat relay.log)"
+within 60 contains relay.log cluster_away || fail "the relay does not report the hung commit: $(cat relay.log)"
 ! grep idle-in-transaction postgres.log || fail 'PostgreSQL had to end the transaction'
 kill "$relay"
 stop_node node KILL
