@@ -37,7 +37,7 @@ class Prefetch:
     def on_claimed(self, extra: int, is_full: bool) -> None:
         grown = 2 * self.extra() + 1 if extra else max(self._next, 1)
         self._next = grown if is_full else 0
-        if self._is_rejected and self._most:  # the same claim has succeeded without extra jobs
+        if self._is_rejected and self._most:  # a claim has succeeded without extra jobs
             self._most = 0
             log.warning("prefetching is off, because the cluster does not support it; %s", UPGRADE_ADVICE)
 
