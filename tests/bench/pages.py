@@ -53,11 +53,11 @@ def update_rows(path: Path, mark: str, rows: Mapping[str, Sequence[str | None]])
     replace(path, mark, text)
 
 
-def read_comparisons(page: Path, synced: int) -> dict[tuple[str, str], tuple[str, str]]:
-    """Returns Kathikon's rate and the ratio of each row in one language table, keyed by the workload and the other queue."""
+def read_ratios(page: Path, synced: int) -> dict[tuple[str, str], str]:
+    """Returns the ratio of each row in one language table, keyed by the workload and the other queue."""
     [table] = (part for part in split(page, "languages")[1].split("\n\n") if part.startswith(f"| {TITLES[synced]} |"))
-    rows = re.findall(r"(?m)^\| \S+ (.+) \| (\S+) \| (\S+): \S+ \| (\S+) ", table)
-    return {(workload, peer): (ours, f"{ratio}×") for workload, ours, peer, ratio in rows}
+    rows = re.findall(r"(?m)^\| \S+ (.+) \| \S+ \| (\S+): \S+ \| (\S+) ", table)
+    return {(workload, peer): f"{ratio}×" for workload, peer, ratio in rows}
 
 
 def write_headline(root: Path) -> None:
@@ -66,17 +66,17 @@ def write_headline(root: Path) -> None:
     throughput, failover = (read_rows(page, mark) for mark in ("throughput", "failover"))
     [cores] = re.findall(r"on (\d+) cores", split(page, "throughput")[1])
     peers = "BullMQ", "Sidekiq", "pg-boss", "graphile-worker"
-    text = format_row("Kathikon", "Jobs/s in JavaScript", *(f"vs {peer}" for peer in peers)) + "|---" * 6 + "|\n"
+    text = format_row("Kathikon's jobs per second, relative to", *peers) + "|---" * 5 + "|\n"
     for synced, batching in (3, "worker, both sides batching"), (0, "worker with `prefetch`"):
-        found = read_comparisons(page, synced)
-        text += f"| **{TITLES[synced]}** |{'|' * 5}\n"
-        for workload, label in ("worker", "Default worker"), (batching, batching.capitalize()), ("enqueue, 1 caller", "Single caller"):
-            rate = next((found[workload, peer][0] for peer in peers if peer != "Sidekiq" and (workload, peer) in found), "-")
-            text += format_row(label, rate, *(found.get((workload, peer), "--")[1] for peer in peers))
+        ratios = read_ratios(page, synced)
+        text += f"| **{TITLES[synced]}** |{'|' * 4}\n"
+        for workload, label in ("worker", "Default worker"), (batching, batching.capitalize()), ("enqueue, 1 caller", "One caller enqueueing"):
+            text += format_row(label, *(ratios.get((workload, peer), "-") for peer in peers))
     crash, silent = failover["The leader crashes"], failover["The leader stops responding"]
     releases = {crash[-1], silent[-1], *(re.findall(r"on release ([\d.]*\d)", split(page, mark)[1])[0] for mark in ("throughput", "languages"))}
     replace(root / "README.md", "headline", f"""{text}
-In these [benchmarks](docs/benchmarks.md) of {" and ".join(sorted(releases))}, jobs do nothing, workers have four slots, and all processes share {cores} cores.
-Kathikon's three nodes always sync, so **default workers and single callers are slower** than on Redis without persistence. From C, 64
-connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s. Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
+**Kathikon is slower where the ratio is below 1.** In these [benchmarks](docs/benchmarks.md) of {" and ".join(sorted(releases))}, jobs do nothing, all workers
+have four slots, and all processes share {cores} cores. Synced servers write every job to disk, and Redis is made to wait for a replica.
+Kathikon's three nodes always sync. From C, 64 connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s.
+Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
 """)

@@ -18,7 +18,7 @@ def print_title(*cells):
 def describe(line):
     """Returns the workload and the settings that are not Kathikon's defaults."""
     if line["load"] == "latency":
-        return "enqueue to start (p50)"
+        return "enqueue to start (p50, lower is better)"
     if line["load"] == "enqueue":
         return "enqueue, 1 caller" if line["concurrency"] == 1 else f"enqueue, {line['concurrency']} callers"
     if line["job_ms"]:

@@ -26,15 +26,15 @@ expect_text "$scratch/said" 'not measured: ruby-replicated-sidekiq-work-4'
 expect_text "$page" '| JavaScript worker | 4,321 | pg-boss: 1,000 | 2.01 (1.00 to 9.00) |'
 expect_text "$page" '| Go worker | 4,321 | - | - |'
 expect_text "$page" ', with Redis 1.2.3.'
-expect_text "$readme" '| Default worker | 4,321 | 2.03× | - | 2.03× | 2.03× |'
-expect_text "$readme" '| Default worker | 4,321 | 2.00× | 2.00× | - | - |'
+expect_text "$readme" '| Default worker | 2.03× | - | 2.03× | 2.03× |'
+expect_text "$readme" '| Default worker | 2.00× | 2.00× | - | - |'
 ! contains "$page" 'libkathikon: 1,000' || fail 'an extra row was published'
 passed 'a failed row is reported and omitted, and the other rows are published'
 
 results 5 | grep replicated-sidekiq >"$scratch/second"
 publish "$scratch/first" "$scratch/second"
-expect_text "$readme" '| Default worker | 4,321 | 2.03× | 5.03× | 2.03× | 2.03× |'
-expect_text "$readme" '| Single caller | 4,321 | 2.03× | 5.03× | 2.03× | 2.03× |'
+expect_text "$readme" '| Default worker | 2.03× | 5.03× | 2.03× | 2.03× |'
+expect_text "$readme" '| One caller enqueueing | 2.03× | 5.03× | 2.03× | 2.03× |'
 passed 'a later file adds and replaces rows'
 
 cp "$page" "$scratch/before"
