@@ -3,6 +3,28 @@
 autoload :OpenSSL, "openssl" unless defined?(OpenSSL)
 
 module Kathikon
+  # Loads OpenSSL for the first TLS client. A load that stops halfway breaks OpenSSL for the whole process,
+  # so it runs in a separate thread, which a caller's timeout cannot reach, and forks wait for it. Loading
+  # it with the package would be too early for a program that sets SSL_CERT_FILE afterwards.
+  module OpenSSLLoader
+    # Starts the load if necessary, and waits until it has ended.
+    def self.finish
+      Process.singleton_class.prepend(self)
+      @thread ||= Thread.new do
+        require "openssl"
+      rescue LoadError
+        nil # the first connection raises this error
+      end
+      @thread.join
+    end
+
+    def _fork
+      OpenSSLLoader.finish
+      super
+    end
+  end
+  private_constant :OpenSSLLoader
+
   # The TLS settings of a client. The PEM files are reread when they change, so certificates can be
   # renewed while the program runs. While a file is incomplete, or the certificate and the key do not
   # match, the previous contents stay in use.
