@@ -5,6 +5,7 @@ the request for all of them. A job that gets no final response that way is sent 
 """
 from __future__ import annotations
 
+import asyncio
 import threading
 import time
 from functools import partial
@@ -36,9 +37,9 @@ class Row:
 class Group:
     """The rows of one request. The caller of the first row sends the request."""
 
-    def __init__(self) -> None:
-        self.rows: list[Row] = []
-        self.size = 0
+    def __init__(self, first: Row) -> None:
+        self.rows = [first]
+        self.size = len(first.body)
 
 
 class Coalescer:
@@ -57,13 +58,20 @@ class Coalescer:
         if caller in self._callers or started < self._alone_until:  # a signal handler must not wait for the call that it interrupted
             return await transport.ask(pool, "POST", "/v1/jobs", body, headers=JSON)
         row = Row(body, pool.signal())
+        own = Group(row)
         try:
             self._callers.add(caller)
-            group = self._join(row)
-            if group.rows[0] is row:
+            group = self._join(own)
+            if group is own:
                 await self._lead(transport, pool, group)
             else:
                 await self._follow(group, row, transport.settings.timeout + 2 * SLOW)
+        except (asyncio.CancelledError, GeneratorExit):  # these arrive only at an await, and a shielded request continues
+            raise
+        except BaseException:  # a signal handler can raise anywhere, even before or during the usual cleanup
+            row.is_awaited = False
+            self._finish(own)
+            raise
         finally:
             self._callers.discard(caller)
         if isinstance(row.response, errors.Error):
@@ -73,14 +81,16 @@ class Coalescer:
         left = max(0.0, started + transport.settings.timeout - time.monotonic())
         return await transport.ask(pool, "POST", "/v1/jobs", body, headers=JSON, timeout=left, delivery=Delivery(row.may_be_stored))
 
-    def _join(self, row: Row) -> Group:
+    def _join(self, own: Group) -> Group:
+        """Add the caller's row to the newest waiting group, or else queue the caller's own group. Return the row's group."""
         with self._lock:
             group = self._waiting[-1] if self._waiting else None
-            if group is None or len(group.rows) == ROWS_MAX or group.size + len(row.body) > BYTES_MAX:
-                group = Group()
+            if group is None or len(group.rows) == ROWS_MAX or group.size + own.size > BYTES_MAX:
+                group = own
                 self._waiting.append(group)
-            group.rows.append(row)
-            group.size += len(row.body)
+            else:
+                group.size += own.size
+                group.rows += own.rows
             self._start_next()
         return group
 
@@ -125,9 +135,10 @@ class Coalescer:
                 self._finish(group)
 
     def _finish(self, group: Group) -> None:
+        """End the group's turn and wake its other callers. It is safe to repeat, and for a group that was never queued."""
         with self._lock:
             self._start(group)  # closes the group if its first caller was cancelled before its turn
-            del self._flights[group]
+            self._flights.pop(group, None)
             self._start_next()
         for row in group.rows[1:]:
             row.signal.set()

@@ -200,14 +200,17 @@ class Blocking(Pool):
 
 
 class _ThreadSignal:
-    """A signal that can be set once. It is much cheaper than a threading.Event."""
+    """A signal for a single wait. It is much cheaper than a threading.Event."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._lock.acquire()
 
     def set(self) -> None:
-        self._lock.release()
+        try:
+            self._lock.release()
+        except RuntimeError:  # the signal is already set
+            pass
 
     async def wait(self, seconds: float) -> bool:
         return self._lock.acquire(timeout=min(seconds, threading.TIMEOUT_MAX))

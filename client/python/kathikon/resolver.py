@@ -4,6 +4,7 @@ getaddrinfo() has no timeout, so each lookup runs in a thread. A process has at 
 """
 from __future__ import annotations
 
+import codecs
 import socket
 import threading
 import time
@@ -13,6 +14,10 @@ from .process_local import ProcessLocal
 from .settings import Node
 
 PATIENCE = 0.1  # seconds to wait for a lookup before using the last known addresses
+
+# getaddrinfo() would import these codecs on first use. A child that is forked during an import waits forever for that import's lock.
+codecs.lookup("idna")
+codecs.lookup("punycode")
 
 _lock = ProcessLocal(threading.RLock)  # guards _latest and its lookups' rejections
 _latest: ProcessLocal[dict[Node, Lookup]] = ProcessLocal(dict)
@@ -91,9 +96,10 @@ def look_up(node: Node) -> Lookup:
         last = _latest.get().get(node)
         if last is not None and not last.is_done:
             return last
-        lookup = _latest.get()[node] = Lookup(node, last)
+        lookup = Lookup(node, last)
         try:
             threading.Thread(target=lookup.run, name="kathikon lookup", daemon=True).start()
         except RuntimeError:  # the interpreter is exiting, or has no thread to spare
             lookup.run()
+        _latest.get()[node] = lookup  # only now, because a signal handler's exception can prevent the start
         return lookup

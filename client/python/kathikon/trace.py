@@ -3,6 +3,9 @@ from __future__ import annotations
 
 import functools
 import importlib
+import os
+import sys
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any
@@ -13,11 +16,17 @@ from .reason import text_of, type_name
 TRACE_BYTES = 640  # the cluster's limit on a trace context
 _NO_SPAN: AbstractContextManager[Callable[[BaseException], None]] = nullcontext(lambda error: None)
 
+# The import is late because OpenTelemetry reads its settings then. A fork waits for it, or the child would inherit the import's lock.
+_importing = threading.RLock()
+if hasattr(os, "register_at_fork"):  # Windows has no fork
+    os.register_at_fork(before=_importing.acquire, after_in_parent=_importing.release, after_in_child=_importing.release)
+
 
 @functools.cache
 def _api() -> tuple[Any, Any] | None:
     try:
-        return importlib.import_module("opentelemetry.trace"), importlib.import_module("opentelemetry.propagate")
+        with _importing:
+            return importlib.import_module("opentelemetry.trace"), importlib.import_module("opentelemetry.propagate")
     except ImportError:
         return None
 
@@ -26,7 +35,7 @@ def here() -> str | None:
     """Return the current `traceparent`, followed by a space and the `tracestate` if it fits. Return None outside a
     trace.
     """
-    api = _api()
+    api = _api() if "opentelemetry.trace" in sys.modules else None  # no span can exist without that module
     carrier: dict[str, str] = {}
     if api is not None:
         api[1].inject(carrier)
