@@ -2,7 +2,7 @@
  *
  * The timeout counts from the last progress of a request's upload, and such progress also renews
  * the source's lock. A request that no node is working on ends after RELAY_SEND_MS, so that another
- * relay can try. */
+ * relay can try. By default, an outbox relay also waits only that long for a commit. */
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_CLUSTER_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_CLUSTER_H
 
