@@ -47,7 +47,7 @@ holds() {
   [ ! -s "$here/changed" ] || fail "lost or changed: $(head -n 3 "$here/changed")"
 }
 
-# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.8.0 each added one level.
+# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.9.0 each added one level.
 has_level() {
   [[ $version != 0.[0-$(($1 - 1))].* ]]
 }
@@ -341,6 +341,18 @@ holds_level8() { # PREFIX
   runs_with "$1.home" 31 32
 }
 
+# ---- Feature level 9: the data of tests/releases/level9.sh ----
+
+# The rejected retry stays rejected, the retried job waits beside the new holder of its key, and the schedule has all of its runs.
+holds_level9() { # PREFIX
+  shows '.counts.available == 1' queues show "$1.alert"
+  runs_with "$1.alert" 32
+  "$kathikon" enqueue work --queue "$1.index" --unique "$1.index" >"$scratch/out" 2>&1 && fail 'a replacement has lost its unique key'
+  expect_text "$scratch/out" "$(hex "$1.index.2" 32)"
+  runs_with "$1.index" 31 32
+  holds ".kind == \"job\" and .queue == \"$1.poll\""
+}
+
 # ---- Each release ----
 
 data_directory() {
@@ -379,6 +391,10 @@ data_directory() {
     holds_level8 first
     holds_level8 second
   fi
+  if has_level 9; then
+    holds_level9 first
+    holds_level9 second
+  fi
   # The release has relayed these files already. Today's relay must send the same bytes, or the node rejects them as other jobs.
   [ ! -d "$golden/spool" ] || relays
   "$kathikon" --yes cluster upgrade >/dev/null || fail 'the feature level does not rise' # so today's rules apply to these jobs
@@ -406,6 +422,7 @@ backup() {
   fi
   if has_level 7; then holds_level7 first; fi
   if has_level 8; then holds_level8 first; fi
+  if has_level 9; then holds_level9 first; fi
   works
   stop_node node
   passed "the backup of $version"
