@@ -42,7 +42,21 @@ class LoadingTest < Minitest::Test
     assert_equal "spooled\nconstant\n", output_of(HELD, "released = true", "Process.wait(fork { #{AGAIN} })", "first.join")
   end
 
-  # A program may set SSL_CERT_FILE after it requires the package, and OpenSSL reads that variable when it loads.
+  def test_a_program_can_hook_fork_with_an_alias_after_the_first_enqueue
+    assert_equal "hooked\n", output_of(HELD, "released = true", "first.join", <<~'RUBY')
+      class << Process
+        alias original_fork _fork
+        def _fork = original_fork.tap { |pid| puts "hooked" if pid.zero? }
+      end
+      Process.wait(fork { nil })
+    RUBY
+  end
+
+  # A program may set SSL_CERT_FILE until its first request, and OpenSSL reads that variable when it loads.
+  def test_a_new_tls_client_does_not_load_openssl
+    assert_equal "[]\n", output_of('Kathikon::Client.new("https://127.0.0.1:1")', 'p $LOADED_FEATURES.grep(%r{/openssl\.rb\z})')
+  end
+
   def test_plain_http_loads_nothing_during_an_enqueue_and_never_loads_openssl
     assert_equal "spooled\n[]\n[]\n", output_of(<<~'RUBY')
       server, before = TCPServer.new("127.0.0.1", 0), $LOADED_FEATURES.dup

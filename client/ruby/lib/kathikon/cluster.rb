@@ -14,7 +14,6 @@ module Kathikon
     attr_accessor :named_by_task # true if a task names this cluster's client
 
     def initialize(nodes, tls_paths)
-      OpenSSLLoader.finish if nodes.any?(&:tls)
       tls = TLSFiles.new(tls_paths)
       @endpoints = nodes.uniq.map { |node| Endpoint.new(node, tls, self) }
       @first, @nearest = @endpoints.sample, Nearest.new(self, tls)

@@ -26,6 +26,7 @@ module Kathikon
 
     # Sends one request and returns the node's Response. Raises Unreached or Unanswered.
     def send_request(method, target, headers, body, timer)
+      OpenSSLLoader.finish if @node.tls
       connection = check_plain_http(timer) if headers.key?("Authorization") && !@node.tls
       response = exchange(connection, serialize(method, target, headers, body), timer)
       raise Unanswered, "the response (#{response.status_line}) did not come from a node" unless response.from_node?
@@ -44,6 +45,7 @@ module Kathikon
 
     # Returns whether the node passes a health check.
     def passes?(path, headers = {})
+      OpenSSLLoader.finish if @node.tls
       exchange(nil, serialize("GET", path, headers, nil), TryTimer.new(PROBE_TIMEOUT)).status == 200
     rescue Unreached, Unanswered
       false

@@ -3,25 +3,30 @@
 autoload :OpenSSL, "openssl" unless defined?(OpenSSL)
 
 module Kathikon
-  # Loads OpenSSL for the first TLS client. A load that stops halfway breaks OpenSSL for the whole process,
+  # Loads OpenSSL for the first TLS request. A load that stops halfway breaks OpenSSL for the whole process,
   # so it runs in a separate thread, which a caller's timeout cannot reach, and forks wait for it. Loading
-  # it with the package would be too early for a program that sets SSL_CERT_FILE afterwards.
+  # it any earlier would harm a program that sets SSL_CERT_FILE in the meantime.
   module OpenSSLLoader
     # Starts the load if necessary, and waits until it has ended.
     def self.finish
-      Process.singleton_class.prepend(self)
-      @thread ||= Thread.new do
-        require "openssl"
-      rescue LoadError
-        nil # the first connection raises this error
-      end
+      @thread ||= Thread.new { load_while_forks_wait }
       @thread.join
+    rescue ThreadError
+      nil # no thread can start, so the first connection autoloads OpenSSL
     end
 
-    def _fork
-      OpenSSLLoader.finish
-      super
+    # The hook must not stay, because it would recurse with a hook that the program adds with an alias.
+    def self.load_while_forks_wait
+      loader, hook = Thread.current, Module.new
+      hook.define_method(:_fork) { loader.join && super() }
+      Process.singleton_class.prepend(hook)
+      require "openssl"
+    rescue LoadError
+      nil # the first connection raises this error
+    ensure
+      hook.remove_method(:_fork)
     end
+    private_class_method :load_while_forks_wait
   end
   private_constant :OpenSSLLoader
 
