@@ -162,23 +162,29 @@ defmodule InsertTest do
     assert {:ok, %{"members" => 3}} = Kathikon.request("GET", "/v1/batches/#{batch}")
   end
 
-  test "a closed batch warns once about jobs beyond its members, even if it is nested" do
-    fill = fn count ->
-      insert = &Kathikon.insert_all(for(_ <- 1..count, do: Job.build(MyWorker, %{}, queue: :short)), batch: &1)
-      {:ok, _} = Kathikon.batch([key: "short"], insert)
-      {:ok, _} = Kathikon.batch([key: "short outer"], &Kathikon.batch([outer: &1], insert))
-    end
-
+  test "a closed batch warns once about jobs beyond its members" do
     Logs.subscribe()
 
-    for {count, warnings} <- [{2, 0}, {2, 0}, {4, 2}] do
-      fill.(count)
+    for {count, warnings} <- [{2, 0}, {2, 0}, {4, 1}] do
+      jobs = for _ <- 1..count, do: Job.build(MyWorker, %{}, queue: :short)
+      {:ok, _} = Kathikon.batch([key: "short"], &Kathikon.insert_all(jobs, batch: &1))
       {:messages, messages} = Process.info(self(), :messages)
       assert length(for {:log, line} <- messages, line =~ "closed with only 2 members", do: line) == warnings
     end
   end
 
-  test "a closed batch warns about the jobs of a nested batch that it never had" do
+  test "a closed batch sends no request for a nested batch" do
+    {:ok, listener} = :gen_tcp.listen(0, ip: {127, 0, 0, 1}, active: false)
+    {:ok, port} = :inet.port(listener)
+
+    for client <- [nil, Client.new(url: "http://127.0.0.1:#{port}", timeout: 1)] do
+      {:ok, _} = Kathikon.batch([key: "repeated outer"], &Kathikon.batch([outer: &1, client: client], fn _ -> :ok end))
+    end
+
+    assert :gen_tcp.accept(listener, 0) == {:error, :timeout}
+  end
+
+  test "a closed batch warns about a nested batch that it never had" do
     fill_twice = fn ->
       insert = &Kathikon.insert(MyWorker, %{}, queue: :short, batch: &1)
       {:ok, _} = Kathikon.batch([key: "flat"], insert)
@@ -188,7 +194,7 @@ defmodule InsertTest do
     Logs.subscribe()
     fill_twice.()
     {:messages, messages} = Process.info(self(), :messages)
-    assert [_] = for({:log, line} <- messages, line =~ "closed with only 0 members", do: line)
+    assert [_] = for({:log, line} <- messages, line =~ "closed with only 1 members, so batch ", do: line)
     assert [_] = Kathikon.Testing.recorded(fill_twice)
   end
 

@@ -3,7 +3,7 @@ defmodule Kathikon.Batch do
   # Opens, fills and closes batches. While a batch is being filled, this struct is bound in the
   # context, where inserts find it by the batch's id.
   require Logger
-  alias Kathikon.{Client, Context, Error, Job, Options, Recorder, Routing, Transport}
+  alias Kathikon.{Client, Context, Error, Job, Options, Routing, Transport}
 
   # - positions: an ETS table that counts the members that get their key from the batch, and maps
   #   their random ids to their new ids; nil if the batch has no key
@@ -48,7 +48,8 @@ defmodule Kathikon.Batch do
     body = if options[:then], do: Map.put(body, :job, Job.later_body(options[:then])), else: body
 
     if outer && outer.filled do
-      {:ok, %{batch | filled: true, members: members(client, batch.id)}, key}
+      count_skipped(outer, "batch #{batch.id}")
+      {:ok, %{batch | filled: true}, key}
     else
       body = Map.merge(body, membership(client, options[:outer]))
 
@@ -62,15 +63,6 @@ defmodule Kathikon.Batch do
         {:error, _} = error ->
           error
       end
-    end
-  end
-
-  # Returns the size of a nested batch, which the earlier attempt may never have opened. The recorder knows no sizes.
-  defp members(client, id) do
-    case Recorder.current() || Transport.call(client, "GET", "/v1/batches/#{id}") do
-      {:ok, %{"members" => members}} -> members
-      {:error, %{reason: :not_found}} -> 0
-      _ -> nil
     end
   end
 
@@ -127,14 +119,15 @@ defmodule Kathikon.Batch do
   @spec filled?(Job.t()) :: boolean()
   def filled?(job), do: match?(%{filled: true}, filling(job.options[:batch]))
 
-  # Counts a job that is not sent to its closed batch, and warns about the first job beyond the members.
+  # Counts a job that is not sent to its closed batch.
   @spec skip(Job.t()) :: :ok | nil
-  def skip(job) do
-    %{id: id, members: members, positions: positions} = filling(job.options[:batch])
+  def skip(job), do: count_skipped(filling(job.options[:batch]), Job.label(job))
 
+  # Warns about the first job or nested batch beyond the members.
+  defp count_skipped(%{id: id, members: members, positions: positions}, label) do
     if :ets.update_counter(positions, :skipped, 1, {:skipped, -1}) == members do
       Logger.warning(
-        "kathikon: batch #{id} was closed with only #{members} members, so #{Job.label(job)} and any later jobs " <>
+        "kathikon: batch #{id} was closed with only #{members} members, so #{label} and any later jobs " <>
           "may be missing. Unless they were duplicates, enqueue the extra jobs in a batch with another key."
       )
     end
