@@ -98,8 +98,9 @@ unless_hung() {
 
 # in_own_session ENV_ARGUMENT...: runs `env` in a new session, and waits for it. Linux divides the CPU equally between sessions
 # (autogroups). So a program that starts many sessions would starve if it stayed in the session of make and all other tests.
+# The program does not inherit the signals that a background job or nohup ignores, because tests send them.
 in_own_session() {
-  setsid -w env --default-signal=INT,QUIT "$@" &
+  setsid -w env --default-signal=HUP,INT,QUIT "$@" &
   wait $!
 }
 
