@@ -41,9 +41,12 @@ upgrade_says() { # WORDS
 
 # ---- The load: each job is acknowledged, or the test fails; it pauses while there is a file `quiet` ----
 load() { # TOOL
+  local messages=$scratch/load.$BASHPID
   while [ ! -e "$scratch/stop" ]; do
     if [ -e "$scratch/quiet" ]; then sleep 0.05 && continue; fi
-    "$1" enqueue w --queue load >>"$scratch/acked" 2>>"$scratch/refused" || echo failed >>"$scratch/refused"
+    # A successful command also prints a message if it has waited for a node.
+    "$1" enqueue w --queue load >>"$scratch/acked" 2>"$messages" ||
+      echo "exit code $?: $(tail -n 1 "$messages")" >>"$scratch/refused"
   done
 }
 # Nodes that have applied the same entries have the same state, whatever release they run.
