@@ -96,7 +96,9 @@ static pid_t find_keeper(void)
         if (read_proc(entry->d_name, "comm", name, sizeof name) != 11) continue;
         if (memcmp(name, "job-keeper\n", 11) != 0) continue;
         size_t size = read_proc(entry->d_name, "environ", environment, sizeof environment);
-        if (memmem(environment, size, mark, strlen(mark) + 1) != NULL) found = pid;
+        if (memmem(environment, size, mark, strlen(mark) + 1) == NULL) continue;
+        found = pid; /* A later match is LeakSanitizer's helper process, which has the same name. */
+        break;
     }
     (void)closedir(proc);
     return found;
@@ -249,6 +251,7 @@ TEST(a_worker_goes_on_when_its_keeper_has_died)
 {
     struct kth_id ids[] = {enqueue("w"), enqueue("w"), enqueue("w")};
     work(kill_keeper, 3);
+    wait_no_keeper();
     for (unsigned i = 0; i < 3; i++) {
         assert_completed(&ids[i]);
     }
