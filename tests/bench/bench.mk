@@ -62,9 +62,18 @@ bench-peers: $(PROGRAMS) $(BENCH) $(PEER_LOAD) $(B)/tests/chaos/shim.so
 	done > $(BENCH_TO)/peers-$(p).jsonl;)
 	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
 
-# Installs other job queues, and compares the language packages with them in about 15 minutes. ROWS selects rows, and
+# Installs other job queues, and compares the language packages with them in about 20 minutes. ROWS selects rows, and
 # BENCH_OPTIONS holds other options of run.py.
-bench-languages: $(PROGRAMS)
+SLOW_LINK := $(B)/tests/bench/languages/imitation/slow_link_main
+SLOW_SYNC := $(B)/tests/bench/languages/imitation/slow_sync.so
+$(SLOW_LINK): $(SLOW_LINK).o
+	$(say) LINK $@
+	$(call link)
+$(SLOW_SYNC): tests/bench/languages/imitation/slow_sync.c tests/bench/languages/imitation/clock.h $(STAMP) | $(SLOW_LINK)
+	$(say) CC $@
+	$(Q)$(NICE) $(CC) -std=c11 -D_GNU_SOURCE $(WARN) $(WERROR) -I. -O2 -fPIC -shared $< -o $@
+$(call passed,tests/integration/clients/test_bench_imitation.sh): $(SLOW_LINK) $(SLOW_SYNC)
+bench-languages: $(PROGRAMS) $(SLOW_LINK) $(SLOW_SYNC)
 	@mkdir -p $(BENCH_TO)
 	@$(TEST_ENV) tests/bench/languages/run.py --install --json $(BENCH_TO)/languages.jsonl $(BENCH_OPTIONS) $(ROWS)
 

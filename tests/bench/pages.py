@@ -54,10 +54,10 @@ def update_rows(path: Path, mark: str, rows: Mapping[str, Sequence[str | None]])
 
 
 def read_ratios(page: Path, synced: int) -> dict[tuple[str, str], str]:
-    """Returns the ratio of each row in one language table, keyed by the workload and the other queue."""
+    """Returns the ratio of each row in one language table, or "tie" if its interval includes 1. The key is the workload and the other queue."""
     [table] = (part for part in split(page, "languages")[1].split("\n\n") if part.startswith(f"| {TITLES[synced]} |"))
-    rows = re.findall(r"(?m)^\| \S+ (.+) \| \S+ \| (\S+): \S+ \| (\S+) ", table)
-    return {(workload, peer): f"{ratio}×" for workload, peer, ratio in rows}
+    rows = re.findall(r"(?m)^\| \S+ (.+) \| \S+ \| (\S+): \S+ \| (\S+) \((\S+) to (\S+)\)", table)
+    return {(workload, peer): "tie" if float(low) <= 1 <= float(high) else f"{ratio}×" for workload, peer, ratio, low, high in rows}
 
 
 def write_headline(root: Path) -> None:
@@ -75,8 +75,9 @@ def write_headline(root: Path) -> None:
     crash, silent = failover["The leader crashes"], failover["The leader stops responding"]
     releases = {crash[-1], silent[-1], *(re.findall(r"on release ([\d.]*\d)", split(page, mark)[1])[0] for mark in ("throughput", "languages"))}
     replace(root / "README.md", "headline", f"""{text}
-**Kathikon is slower where the ratio is below 1.** In these [benchmarks](docs/benchmarks.md) of {" and ".join(sorted(releases))}, jobs do nothing, all workers
-have four slots, and all processes share {cores} cores. Synced servers write every job to disk, and Redis is made to wait for a replica.
+**Kathikon is slower where the ratio is below 1.** A ratio is the median of paired runs, and a tie is within their noise.
+In these [benchmarks](docs/benchmarks.md) of {" and ".join(sorted(releases))}, jobs do nothing, all workers
+have four slots, and all processes share {cores} cores and one disk. Synced servers write every job to disk, and Redis is made to wait for a replica.
 Kathikon's three nodes always sync. From C, 64 connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s.
 Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
 """)

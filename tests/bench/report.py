@@ -429,7 +429,6 @@ def latency_rows(lines: dict) -> dict[str, list[str]]:
     for phase, label, unit in (("web-conc64", "Enqueue rate over HTTP with 64 connections", " jobs/s"),
                                ("web-lines", "Enqueue rate over HTTP with bulk requests", " jobs/s"),
                                ("sqs-send-share", "Signed SQS sends", "% of the rate over HTTP"),
-                               ("sqs-mixed-share", "SQS batches of ten", "% of the end-to-end rate"),
                                ("deep-share", "End-to-end rate with a million waiting jobs", "% of the rate with a thousand"),
                                ("deep-memory", "Resident memory per waiting job", " bytes"),
                                ("restart", "Restart of a node with a million jobs", " ms")):
@@ -448,7 +447,7 @@ def print_failover(lines):
 
 def publish_languages(page: Path, languages: list[dict]) -> None:
     """Replaces all language tables. If a row was measured twice, its last result counts."""
-    measured = {(line["row"], line["peer"]): line for line in languages if "theirs" in line or not line["peer"]}
+    measured = {(line["row"], line["peer"]): line for line in languages if "theirs" in line}
     lines = [measured[row.name, row.peer] for row in ROWS if (row.name, row.peer) in measured]
     if not lines:
         return

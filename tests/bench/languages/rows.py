@@ -2,6 +2,7 @@
 from typing import NamedTuple
 
 PREFETCH = 256
+LANGUAGES = {"bullmq": "javascript", "sidekiq": "ruby", "celery": "python", "pgboss": "javascript", "graphile": "javascript"}
 
 
 class Row(NamedTuple):
@@ -13,25 +14,28 @@ class Row(NamedTuple):
     prefetch: int = 0  # The PostgreSQL queues also fetch this many jobs at once.
     job_ms: int = 0  # How long the handler sleeps.
     synced: int = 0  # How many syncing servers each side has. With 0, three nodes face one Redis server that persists nothing.
+    imitated: bool = False  # Whether the servers have imitated disks and round trips.
 
     @property
     def name(self) -> str:
-        prefix = f"{self.language}-{'replicated' if self.synced > 1 else 'single'}-{self.peer}" if self.synced else self.language
+        servers = "imitated" if self.imitated else "replicated" if self.synced > 1 else "single"
+        prefix = f"{self.language}-{servers}-{self.peer}" if self.synced else self.language
         if self.load == "latency":
             return f"{prefix}-latency"
         return f"{prefix}-{'sleep' if self.job_ms else 'prefetch' if self.prefetch else self.load}-{self.concurrency}"
 
 
-def durable_rows(servers: int) -> list[Row]:
-    peers = ("javascript", "bullmq"), ("ruby", "sidekiq"), ("javascript", "pgboss"), ("javascript", "graphile")
-    return [Row(language, load, concurrency, peer, synced=servers) for load, concurrency in (("work", 4), ("enqueue", 1))
-            for language, peer in peers]
+def durable_rows(servers: int, *peers: str, imitated: bool = False) -> list[Row]:
+    return [Row(LANGUAGES[peer], load, concurrency, peer, synced=servers, imitated=imitated)
+            for load, concurrency in (("work", 4), ("enqueue", 1)) for peer in peers]
 
 
 ROWS = [
-    *durable_rows(3),
+    *durable_rows(3, *LANGUAGES, imitated=True),
+    *(Row(language, "work", 25, peer, job_ms=10, synced=3, imitated=True) for peer, language in LANGUAGES.items()),
+    *durable_rows(3, *LANGUAGES),
     *(Row("javascript", "work", 4, peer, prefetch=PREFETCH, synced=3) for peer in ("pgboss", "graphile")),
-    *durable_rows(1),
+    *durable_rows(1, "bullmq", "sidekiq"),
     Row("javascript", "work", 4, "bullmq"),
     Row("javascript", "work", 4, "bullmq", 2, PREFETCH),
     Row("javascript", "work", 100, "bullmq", 1.2),
@@ -46,18 +50,20 @@ ROWS = [
     Row("python", "work", 4, "celery"),
     Row("python", "work", 4, "celery", prefetch=PREFETCH),
     Row("python", "enqueue", 1, "celery"),
-    Row("go", "work", 4, None),
-    Row("go", "work", 4, None, prefetch=PREFETCH),
-    Row("elixir", "work", 10, None),
-    Row("elixir", "work", 10, None, prefetch=PREFETCH),
+    Row("go", "work", 4, "javascript", 0.95),
+    Row("elixir", "work", 10, "javascript"),
 ]
 # These rows help to find regressions. They run only when they are selected, and are never published.
 EXTRA_ROWS = [
+    *durable_rows(1, "pgboss", "graphile"),
+    Row("ruby", "work", 25, "sidekiq", 1.1, job_ms=10, synced=3),
     Row("ruby", "work", 25, "sidekiq", 0.7),
     Row("ruby", "enqueue", 100, "sidekiq", 1.0),
     Row("python", "work", 100, "celery", 15),
     Row("python", "work", 10, "celery", prefetch=PREFETCH),
     Row("python", "latency", 10, "celery"),
+    Row("go", "work", 4, None, prefetch=PREFETCH),
+    Row("elixir", "work", 10, None, prefetch=PREFETCH),
     Row("go", "work", 100, "libkathikon", 1.0),
     Row("elixir", "work", 100, "libkathikon", 0.6),
     *(Row(language, "enqueue", callers, "libkathikon") for language in ("go", "elixir") for callers in (1, 100)),

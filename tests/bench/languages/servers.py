@@ -61,14 +61,49 @@ def process(command, stop=signal.SIGKILL, **options):
         child.wait()
 
 
+def reserve_ports(stack: contextlib.ExitStack, count: int) -> list[int]:
+    return [stack.enter_context(harness.reserve_port()).getsockname()[1] for _ in range(count)]
+
+
+class Site:
+    """The disks and the network of one side's servers. These are the machine's own, whereas imitated_site.py imitates slower ones."""
+
+    parent: str | None = None
+
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        self.stack = stack
+
+    def directory(self) -> str:
+        """Returns a new directory for the servers' data."""
+        return self.stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-", dir=self.parent))
+
+    def disk(self) -> dict[str, str]:
+        """Returns the environment variables that give a new server its disk."""
+        return {}
+
+    def routes(self, ports: list[int]) -> dict[int, int]:
+        """Maps each of the servers' ports to the port through which the other processes reach it."""
+        return {port: port for port in ports}
+
+    def syncs(self) -> list[tuple[int, int]]:
+        """Returns the number of syncs and their total nanoseconds for each imitated disk."""
+        return []
+
+
 class Cluster:
     """Nodes with default settings. The packages talk to the two followers, or to the leader as libkathikon does."""
 
-    def __init__(self, stack, at_leader=False, size=3):
-        nodes = stack.enter_context(harness.Cluster(size, new_session=True))
+    def __init__(self, stack, site, at_leader=False, size=3):
+        nodes = harness.Cluster(size, Path(site.directory()), new_session=True)
+        routes = site.routes([port for node in nodes for port in (node.peer_port, node.client_port, node.http_port)])
+        members = " ".join(f"{node.id}=127.0.0.1:{routes[node.peer_port]}" for node in nodes)
+        for node in nodes:
+            node.settings.update(members=members, advertise_client=f"127.0.0.1:{routes[node.client_port]}")
+            node.environment.update(site.disk())
+        stack.enter_context(nodes)
         self.processes, self.leader = [node.process for node in nodes], nodes.leader()
         self.contacts = [node for node in nodes if (node is self.leader) == at_leader or size == 1]
-        self.environment = {"KATHIKON_URL": ",".join(node.url for node in self.contacts)}
+        self.environment = {"KATHIKON_URL": ",".join(f"http://127.0.0.1:{routes[node.http_port]}" for node in self.contacts)}
 
     def status(self):
         return self.leader.call("GET", "/v1/cluster")
@@ -94,27 +129,23 @@ class Cluster:
         self.leader.call("POST", f"/v1/queues/{QUEUE}/{'resume' if is_open else 'pause'}")
 
 
-def reserve_ports(stack: contextlib.ExitStack, count: int) -> list[int]:
-    return [stack.enter_context(harness.reserve_port()).getsockname()[1] for _ in range(count)]
-
-
 class Redis:
     """`synced` servers that sync each write, or with 0, one server that persists nothing. No server ever rewrites its log."""
 
     LISTS = {"bullmq": f"bull:{QUEUE}:wait", "celery": QUEUE, "sidekiq": f"queue:{QUEUE}"}
 
-    def __init__(self, stack, system, synced):
+    def __init__(self, stack, site, system, synced):
         self.port, *self.replicas = reserve_ports(stack, max(synced, 1))
         self.list = self.LISTS[system]
-        self.environment = {"REDIS_PORT": str(self.port), "REDIS_SYNCED": str(synced)}
+        primary = site.routes([self.port])[self.port]
+        self.environment = {"REDIS_PORT": str(primary), "REDIS_SYNCED": str(synced)}
         self.processes = []
         for port in self.port, *self.replicas:
-            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))
             self.processes.append(stack.enter_context(process(
-                [installed("conda") / "bin/redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", folder, "--save", "",
+                [installed("conda") / "bin/redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", site.directory(), "--save", "",
                  "--appendonly", "yes" if synced else "no", "--appendfsync", "always", "--auto-aof-rewrite-percentage", 0,
-                 "--repl-diskless-sync-delay", 0, *(["--replicaof", "127.0.0.1", self.port] if port != self.port else [])],
-                stdout=subprocess.DEVNULL)))
+                 "--repl-diskless-sync-delay", 0, *(["--replicaof", "127.0.0.1", primary] if port != self.port else [])],
+                stdout=subprocess.DEVNULL, env=os.environ | site.disk())))
             wait_for("Redis to be ready", lambda port=port: self.call("PING", port) == "PONG")
         wait_for("the replicas of Redis", self.is_replicated)
 
@@ -153,12 +184,13 @@ class Postgres:
 
     WAITING = {"pgboss": "pgboss.job where state = 'created'", "graphile": "graphile_worker._private_jobs where locked_at is null"}
 
-    def __init__(self, stack: contextlib.ExitStack, system: str, synced: int) -> None:
+    def __init__(self, stack: contextlib.ExitStack, site: Site, system: str, synced: int) -> None:
         self.programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
         self.port, *self.standbys = reserve_ports(stack, synced)
         self.rows = self.WAITING[system]
-        self.environment = {"POSTGRES_PORT": str(self.port)}
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kathikon-bench-"))
+        primary = site.routes([self.port])[self.port]
+        self.environment = {"POSTGRES_PORT": str(primary)}
+        folder = site.directory()
         user = "postgres" if os.getuid() == 0 else None  # PostgreSQL does not run as root.
         if user:
             shutil.chown(folder, user)
@@ -170,11 +202,12 @@ class Postgres:
         run(["sync", "-f", "."])  # Otherwise the kernel writes these files during a measurement.
         self.processes = []
         for port in self.port, *self.standbys:
-            role = (f"--primary_conninfo=host=127.0.0.1 port={self.port} user=postgres" if port != self.port
+            role = (f"--primary_conninfo=host=127.0.0.1 port={primary} user=postgres" if port != self.port
                     else f"--synchronous_standby_names={'ANY 1 (*)' if self.standbys else ''}")
             self.processes.append(stack.enter_context(process(
                 [self.programs / "postgres", "-D", port, "-p", port, "-h", "127.0.0.1", "-k", "", "--jit=off", role],
-                stop=signal.SIGQUIT, user=user, cwd=folder, stderr=subprocess.DEVNULL)))  # SIGKILL would leave its children running.
+                stop=signal.SIGQUIT,  # SIGKILL would leave its children running.
+                user=user, cwd=folder, stderr=subprocess.DEVNULL, env=os.environ | site.disk())))
             wait_for("PostgreSQL to be ready", lambda: self.synchronous_standbys() == len(self.processes) - 1)
 
     def call(self, statement: str) -> str:

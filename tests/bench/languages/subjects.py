@@ -11,7 +11,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from servers import BUILD, ROOT, Cluster, Failure, Postgres, Redis, cpu_us, installed, process, wait_for
+from imitated_site import ImitatedSite
+from servers import BUILD, ROOT, Cluster, Failure, Postgres, Redis, Site, cpu_us, installed, process, wait_for
 
 DRIVERS = "tests/bench/languages/drivers"
 CACHE = ROOT / "build/bench-languages"
@@ -59,15 +60,18 @@ class Subject:
     """A driver and its server. A subclass starts the load, and defines jobs(), the counter that measure() reads."""
 
     def __init__(self, stack, row, system):
-        tree = ROOT
-        if system not in ("kathikon", *Redis.LISTS, *Postgres.WAITING):
+        tree, language = ROOT, row.language
+        if system == "javascript":
+            language, system = system, "kathikon"
+        elif system not in ("kathikon", *Redis.LISTS, *Postgres.WAITING):
             tree, system = earlier_tree(system), "kathikon"
-        self.stack, self.system, self.command = stack, system, [*driver(row.language, tree), system]
+        self.stack, self.system, self.command = stack, system, [*driver(language, tree), system]
+        self.site = (ImitatedSite if row.imitated else Site)(stack)
         at_leader = row.peer == "libkathikon" and row.concurrency == 1
         if system == "kathikon":
-            self.server = Cluster(stack, at_leader, row.synced or 3)
+            self.server = Cluster(stack, self.site, at_leader, row.synced or 3)
         else:
-            self.server = (Redis if system in Redis.LISTS else Postgres)(stack, system, row.synced)
+            self.server = (Redis if system in Redis.LISTS else Postgres)(stack, self.site, system, row.synced)
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
         self.environment = {**inherited, **self.server.environment,
                             "PYTHONPATH": str(tree / "client/python"), "RUBYLIB": str(tree / "client/ruby/lib")}
@@ -119,14 +123,15 @@ class Subject:
         """Runs the load for one slice. Returns its rate as `value`, and its costs per job."""
         self.set_running(True)
         time.sleep(LEAD_IN_S)
-        before = self.sample()
+        syncs, before = self.site.syncs(), self.sample()
         time.sleep(seconds)
         wait_for(f"a job of {self.system}", lambda: self.check() or self.jobs() > before[1] or self.is_starved())
         requests, jobs, took, client_us, server_us = (new - old for old, new in zip(before, self.sample()))
+        disks = {"sync_ms": self.site.sync_ms(syncs)} if syncs else {}
         self.set_running(False)
         self.settle()
         costs = {"client_us": client_us, "server_us": server_us, "requests": requests}
-        return {"value": jobs / took, **{name: total / max(jobs, 1) for name, total in costs.items()}}
+        return {"value": jobs / took, **disks, **{name: total / max(jobs, 1) for name, total in costs.items()}}
 
 
 class Producer(Subject):
@@ -240,7 +245,7 @@ class Native:
     """`kathikon bench`, which uses libkathikon with one job per request."""
 
     def __init__(self, stack, row):
-        self.server, self.concurrency = Cluster(stack), row.concurrency
+        self.server, self.concurrency = Cluster(stack, Site(stack)), row.concurrency
         self.phase = "complete" if row.load == "work" else "enqueue"
         self.rate = 1000
 
@@ -256,7 +261,7 @@ class Native:
 
 
 def subject(stack, row, system):
-    """Starts one side of a row. `system` is kathikon, another queue, or the release or git revision of earlier packages."""
+    """Starts one side of a row. `system` is kathikon, another queue, javascript for that package, or the revision of earlier packages."""
     if system == "libkathikon":
         return Native(stack, row)
     if system in Postgres.WAITING:

@@ -2,8 +2,9 @@
 
 NAMES = {"javascript": "JavaScript", "ruby": "Ruby", "python": "Python", "go": "Go", "elixir": "Elixir",
          "bullmq": "BullMQ", "sidekiq": "Sidekiq", "celery": "Celery", "pgboss": "pg-boss", "graphile": "graphile-worker"}
-# The published tables, by the number of synced servers on each side.
-TITLES = {3: "Three synced servers each", 1: "One synced server each", 0: "Against Redis without persistence"}
+# The published tables. A number is that of the synced servers on each side.
+TITLES = {3: "Three synced servers each", "imitated": "The same, with imitated disks and network", 1: "One synced server each",
+          0: "Against Redis without persistence", "javascript": "Against the JavaScript package"}
 
 
 def print_row(*cells):
@@ -22,10 +23,10 @@ def describe(line):
     if line["load"] == "enqueue":
         return "enqueue, 1 caller" if line["concurrency"] == 1 else f"enqueue, {line['concurrency']} callers"
     if line["job_ms"]:
-        return f"worker, {line['job_ms']} ms jobs"
+        return f"worker, {line['concurrency']} slots, {line['job_ms']} ms jobs"
     if line["prefetch"]:
         return "worker, both sides batching" if line["synced"] else "worker with `prefetch`"
-    return "worker" if line["concurrency"] == (10 if line["language"] == "elixir" else 4) else f"worker, concurrency {line['concurrency']}"
+    return "worker" if line["concurrency"] == (10 if line["language"] == "elixir" else 4) else f"worker, {line['concurrency']} slots"
 
 
 def value(line, side):
@@ -43,7 +44,8 @@ def comparison(line):
 def costs(side):
     if "requests" not in side:
         return "-"
-    return f"{side['client_us']:.0f} + {side['server_us']:.0f} us" + (f", {side['requests']:.3f}" if side["requests"] else "")
+    return f"{side['client_us']:.0f} + {side['server_us']:.0f} us" + (f", {side['requests']:.3f}" if side["requests"] else "") + (
+        f", syncs of {side['sync_ms']:.2f} ms" if "sync_ms" in side else "")
 
 
 def print_details_title():
@@ -55,13 +57,18 @@ def print_details(line):
     print_row(line["row"], *comparison(line), target, costs(line["ours"]), costs(line.get("theirs", {})))
 
 
+def table_of(line: dict) -> int | str:
+    """Returns the line's key in TITLES."""
+    return "imitated" if line["imitated"] else "javascript" if line["peer"] == "javascript" else line["synced"]
+
+
 def print_published(lines: list[dict]) -> None:
-    for synced, title in TITLES.items():
-        if synced != next(iter(TITLES)):
+    for table, title in TITLES.items():
+        if table != next(iter(TITLES)):
             print()
         print_title(title, "Kathikon", "Compared with", "Ratio (90% interval)")
         for line in lines:
-            if line["synced"] == synced:
+            if table_of(line) == table:
                 print_row(f"{NAMES[line['language']]} {describe(line)}", *comparison(line))
 
 

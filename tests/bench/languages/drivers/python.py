@@ -30,6 +30,20 @@ if SYSTEM == "kathikon":
         kathikon.Worker(concurrency=COUNT, **({"prefetch": PREFETCH} if PREFETCH else {})).run()
 else:
     from celery import Celery, __version__
+    from kombu.transport import redis, virtual
+
+    # Celery cannot wait for replicas, so these functions add a WAIT to the pipeline of each push and each acknowledgment.
+    def replicated_push(channel, queue, message, **_):
+        with channel.conn_or_acquire() as client:
+            client.pipeline(transaction=False).lpush(queue, redis.dumps(message)).wait(1, 0).execute()
+
+    def replicated_ack(qos, tag):
+        with qos.channel.conn_or_acquire() as client:
+            qos._remove_from_indices(tag, client.pipeline(transaction=False)).wait(1, 0).execute()
+        virtual.QoS.ack(qos, tag)
+
+    if int(os.environ["REDIS_SYNCED"]) > 1:
+        redis.Channel._put, redis.QoS.ack = replicated_push, replicated_ack
 
     app = Celery(broker=f"redis://127.0.0.1:{os.environ['REDIS_PORT']}")
     app.conf.update(task_ignore_result=True, task_default_queue=QUEUE, worker_prefetch_multiplier=4 if JOB_MS else 64,
@@ -40,9 +54,12 @@ else:
         task.delay(t=t, pad=PAD)
 
     def fill():
+        messages = []  # They are pushed together, because each push waits for a sync.
+        redis.Channel._put = lambda _channel, _queue, message, **_: messages.append(redis.dumps(message))
         with app.producer_or_acquire() as producer:
             for _ in range(COUNT):
                 task.apply_async(kwargs={"t": 0, "pad": PAD}, producer=producer)
+            producer.channel.client.lpush(QUEUE, *messages)
 
     def work():
         os.environ["C_FORCE_ROOT"] = "1"
