@@ -198,6 +198,7 @@ $(B)/logs/tests/integration/sqs/test_sqs_api.sh.log: $(call texts,tests/integrat
 $(B)/logs/tests/integration/sqs/test_sqs_delivery.sh.log: $(call texts,tests/integration/sqs) docs/runbooks/expired-messages.md
 $(B)/logs/tests/integration/sandbox/test_sandbox_faults.sh.log: $(call texts,client tests/integration/harness)
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
+$(call passed,tests/integration/docs/test_changelog.sh): CHANGELOG.md docs/runbooks/older-releases.md tests/releases/build
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(call passed,tests/integration/security/test_lagging_nodes.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
 $(call passed,tests/integration/compat/test_overload_order.sh): $(B)/tests/chaos/shim.so
