@@ -29,12 +29,13 @@ tls() {
 # readme_script NAME: prints the README's block `sh NAME`, with the locations of this test.
 readme_script() {
   awk -v name="$1" '/^```/ { inside = $0 == "```sh " name; next } inside' "$package/README.md" |
-    sed "s|https://git.example.com/kathikon|file://$repository|; s|/path/to/release|$scratch/release|"
+    sed "s|https://git.example.com/kathikon|file://$repository|; s|/path/to/kathikon/build/dist|$scratch/release|" |
+    sed "s|/path/to/kathikon|$repository|"
 }
 
 # install_from_git DIRECTORY: creates a module that depends on the package, and enters its directory.
 install_from_git() {
-  mkdir "$1" && cd "$1" && readme_script install | bash -e
+  mkdir "$1" && cd "$1" && go mod init example && readme_script install | bash -e
 }
 
 # Vendors the current module's dependencies, which must not bring the package's tests.
@@ -43,7 +44,8 @@ vendor() {
 }
 
 pages() {
-  install_from_git "$scratch/page" && run_readme go . && grep '^ok .*example/tasks' said && uses_sandbox go test -p 1 -count 1 ./tasks
+  mkdir "$scratch/page" && cd "$scratch/page" && go mod init example && readme_script clone | bash -e || return 1
+  run_readme go . && grep '^ok .*example/tasks' said && uses_sandbox go test -p 1 -count 1 ./tasks
 }
 
 # A released program imports the package as "kathikon", here with vendoring. test_package_compatibility.sh runs such programs.

@@ -23,13 +23,22 @@ git -C "$root" ls-files -z -co --exclude-standard | tar -c -C "$root" --ignore-f
 quietly git -C "$scratch/tree" -c core.compression=0 add --force .
 quietly git -C "$scratch/tree" -c user.name=test -c user.email=test@example.org -c gc.auto=0 commit -q -m tree
 git -C "$scratch/tree" config pack.window 0 && git -C "$scratch/tree" config pack.compression 0
+commit=$(git -C "$scratch/tree" rev-parse HEAD)
 
-# runs_python NAME WHAT...: installs it in a new environment, then a worker does a task there.
+# documented LANGUAGE BLOCK: runs the block `sh BLOCK` of the package's README, with the repository above as the clone.
+documented() {
+  mkdir -p "$scratch/readme/$1" && blocks "$root/client/$1/README.md" "$scratch/readme/$1" && [ -s "$scratch/readme/$1/$2" ] &&
+    eval "$(sed "s|/path/to/kathikon|$scratch/tree|" "$scratch/readme/$1/$2")"
+}
+
+# A copy of pip in each environment would take longer than the installation.
+pip() { /usr/bin/python3 -m pip ${environment:+--python "$environment/bin/python"} "$@"; }
+
+# runs_python NAME COMMAND...: installs the package with the command in a new environment, then a worker does a task there.
 runs_python() {
   local environment=$scratch/$1
-  # A copy of pip in each environment would take longer than the installation.
   quietly /usr/bin/python3 -m venv --without-pip "$environment"
-  quietly /usr/bin/python3 -m pip --python "$environment/bin/python" install "${@:2}"
+  quietly "${@:2}"
   mkdir -p "$scratch/python"
   printf '%s\n' 'from kathikon import task' '@task("add", queue="python")' 'def add(a: int, b: int) -> int:' '    return a + b' \
     >"$scratch/python/tasks.py"
@@ -37,22 +46,23 @@ runs_python() {
 from tasks import add
 with Worker():
     assert add.enqueue(1, b=2).result(60) == 3') >"$scratch/said" 2>&1 || fail "$*: $(cat "$scratch/said")"
-  passed "pip install ${*:2}"
+  passed "${*:2}"
 }
 
-runs_python from_git "git+file://$scratch/tree#subdirectory=client/python"
-runs_python editable -e "$scratch/tree/client/python"
+runs_python from_clone documented python install
+runs_python from_git pip install "git+file://$scratch/tree@$commit#subdirectory=client/python"
+runs_python editable pip install -e "$scratch/tree/client/python"
 
 # The wheel is reproducible, even when it is built from the source archive.
-quietly /usr/bin/python3 -m pip wheel --no-deps -w "$scratch/first" "$scratch/tree/client/python"
+(mkdir "$scratch/first" && cd "$scratch/first" && quietly documented python package) || exit 1
 (cd "$scratch/tree/client/python" && quietly /usr/bin/python3 -B -c "import backend; backend.build_sdist('$scratch')") || exit 1
 quietly /usr/bin/python3 -m pip wheel --no-deps -w "$scratch/second" "$(echo "$scratch"/kathikon-*.tar.gz)"
 diff -r "$scratch/first" "$scratch/second" || fail 'two builds differ'
-runs_python wheel "$(echo "$scratch"/first/kathikon-*.whl)"
+runs_python wheel pip install "$(echo "$scratch"/first/kathikon-*.whl)"
 [ -e "$(echo "$scratch"/wheel/lib/python3*/site-packages/kathikon/py.typed)" ] || fail 'a type checker sees no types in the wheel'
 git -C "$scratch/tree" status --porcelain --ignored | grep -v __pycache__ && fail 'a build leaves files in the tree'
 
-# runs_javascript DIRECTORY PACKAGE: installs the package in the directory, and has a worker run a job.
+# runs_javascript DIRECTORY COMMAND...: installs the package with the command in the directory, and has a worker run a job.
 runs_javascript() {
   mkdir -p "$scratch/$1"
   echo '{"private": true, "type": "module"}' >"$scratch/$1/package.json"
@@ -66,17 +76,19 @@ if (await job.result({timeoutMs: 60000}) !== 3) throw new Error("wrong sum");
 worker.stop();
 await running;
 PROGRAM
-  (cd "$scratch/$1" && npm install "$2" && node add.js) >"$scratch/said" 2>&1 || fail "$2: $(cat "$scratch/said")"
-  passed "npm install $2 in $1"
+  (cd "$scratch/$1" && "${@:2}" && node add.js) >"$scratch/said" 2>&1 || fail "$*: $(cat "$scratch/said")"
+  passed "${*:2} in $1"
 }
 
-(cd "$scratch" && quietly npm pack --silent "$scratch/tree/client/javascript") || exit 1
-runs_javascript archive "$(echo "$scratch"/kathikon-*.tgz)"
-runs_javascript git "git+file://$scratch/tree"
+runs_javascript clone documented javascript install
+[ ! -L "$scratch/clone/node_modules/kathikon" ] || fail 'npm only links to the clone'
+(cd "$scratch" && quietly documented javascript package) || exit 1
+runs_javascript archive npm install "$(echo "$scratch"/kathikon-*.tgz)"
+runs_javascript git npm install "git+file://$scratch/tree#$commit"
 [ ! -e "$scratch/git/node_modules/kathikon/raft_fsm" ] || fail 'npm installs the whole tree'
 mkdir "$scratch/npm_12"
 grep -F '>>.npmrc' "$root/client/javascript/README.md" | env -C "$scratch/npm_12" sh || fail 'the README has no setting for npm 12'
-PATH=$npm_12:$PATH runs_javascript npm_12 "git+file://$scratch/tree"
+PATH=$npm_12:$PATH runs_javascript npm_12 npm install "git+file://$scratch/tree"
 
 # test_dist.sh checks the packages of a release in the same way.
 for package in "$scratch"/kathikon-*.{tar.gz,tgz} "$scratch/tree/client/elixir/mix.exs"; do expect_no_tests "$package"; done

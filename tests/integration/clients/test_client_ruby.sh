@@ -57,13 +57,19 @@ bundle() {
   ruby -e 'load Gem.bin_path("bundler", "bundle")' -- "$@"
 }
 
-# Bundler installs the gem from a Git URL with the line that the README shows.
+# Installs the gem in each way that the README shows: with Bundler from a clone and from a Git URL, and as a built file.
 bundler() {
+  local line
   export HOME=$scratch/home BUNDLE_USER_HOME=$scratch/bundle GEM_HOME=$scratch/bundled
   unset RUBYLIB
-  make_repository ruby && mkdir "$scratch/application" &&
-    cd "$scratch/application" && grep '^gem .*git:' "$package/README.md" | sed "s|git: \"[^\"]*\"|git: \"file://$repository\"|" >Gemfile &&
-    bundle install && bundle exec ruby -e 'require "kathikon/worker"' && bundle exec kathikon-ruby --help | grep -q concurrency
+  make_repository ruby && mkdir "$scratch/application" && cd "$scratch/application" || return 1
+  sed "s|/path/to/kathikon|$repository|; s|COMMIT|$(git -C "$repository" rev-parse HEAD)|" "$package/README.md" >README.md
+  for line in '^gem .*path:' '^gem .*git:'; do
+    rm -f Gemfile.lock && grep "$line" README.md >Gemfile && bundle install && bundle exec ruby -e 'require "kathikon/worker"' &&
+      bundle exec kathikon-ruby --help | grep -q concurrency || return 1
+  done
+  mkdir ../built && blocks README.md ../built && cd ../built && export GEM_HOME=$PWD/gems && bash -e package &&
+    "$GEM_HOME/bin/kathikon-ruby" --help | grep -q concurrency
 }
 
 if [ $# -eq 0 ]; then
