@@ -6,6 +6,7 @@
 
 Each table goes between the comments `<!-- NAME -->` and `<!-- end of NAME -->` of its page.
 """
+import itertools
 import math
 import re
 import sys
@@ -102,7 +103,18 @@ def codes() -> Rows:
     yield from sorted(rows, key=lambda row: row[0] or "999")
 
 
-PAGES: dict[str, Callable[[], Rows]] = {"configuration.md": settings, "errors.md": codes, "jobs.md": limits}
+def commands() -> Rows:
+    yield "Topic", "Commands"
+    for topic, lines in re.findall(r'HEADING\("(.+)"\) *\\\n((?: +X\(.*\n)+)', read("client/cli/commands.h")):
+        cells = []
+        names: list[tuple[str, str]] = re.findall(r"X\(([a-z]+)_?(\w*)\)", lines)
+        for first, family in itertools.groupby(names, key=lambda words: words[0]):
+            seconds = [f"`{second}`" for _, second in family if second]
+            cells.append(f"`{first}` ({', '.join(seconds)})" if seconds else f"`{first}`")
+        yield topic.capitalize(), ", ".join(cells)
+
+
+PAGES: dict[str, Callable[[], Rows]] = {"cli.md": commands, "configuration.md": settings, "errors.md": codes, "jobs.md": limits}
 
 
 def updated(text: str, table: Callable[[], Rows]) -> str:

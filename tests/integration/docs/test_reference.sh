@@ -29,7 +29,12 @@ expect_listed errors.md < <(grep -oE 'X\(ERR_\w+' raft_fsm/base/status.h | sed '
 expect_listed errors.md < <(sed -n 's/^ *- urn:kathikon://p' rpc/api/openapi.yaml)
 expect_listed jobs.md < <({ "$kathikon" enqueue --help && "$kathikon" queues set --help; } |
   sed -n '/^flags:/,/^$/s/^  \(--[a-z-]*\).*/\1/p' | grep -vxE -- '--(args-file|spool|jsonl)')
-passed 'the pages list every setting, error code and job option'
+# The page writes `cron list` and `cron show` as `cron` (`list`, `show`).
+# shellcheck disable=SC2016 # The backticks are Markdown.
+diff <("$kathikon" --help | sed -n '1,/^global flags:/s/^  \([a-z]\+\( [a-z]\+\)\?\)  .*/\1/p') \
+  <(sed -n '/<!-- commands/,/<!-- end/p' docs/reference/cli.md | grep -oP '`\w+`( \(.*?\))?' | tr -d '`(),' |
+    awk 'NF == 1; { for (i = 2; i <= NF; i++) print $1, $i }') || fail 'docs/reference/cli.md does not list the commands of kathikon --help'
+passed 'the pages list every setting, error code, job option and command'
 
 while read -r page; do
   grep -qF "](${page#docs/})" docs/README.md || fail "docs/README.md does not link to $page"

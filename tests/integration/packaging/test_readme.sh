@@ -50,3 +50,11 @@ expect_exit 3 show 0123456789abcdef0123456789abcdef
 pick_port # No node listens on this port.
 expect_exit 4 --nodes "127.0.0.1:$port" --timeout 300ms stats
 passed 'the exit codes of the CLI'
+
+for outcome in 0:completed 100:discarded 7:retryable; do
+  id=$("$kathikon" enqueue x --queue "shell${outcome%:*}")
+  quietly unless_hung "$kathikon" work --queue "shell${outcome%:*}" --max-jobs 1 --exec "exit ${outcome%:*}"
+  [ "$("$kathikon" --json show "$id" | jq -r .state)" = "${outcome#*:}" ] || fail "the job is not ${outcome#*:} after exit ${outcome%:*}"
+done
+expect_text docs/guides/workers.md '0 completes the job, and 100 discards it'
+passed 'the exit codes of a shell worker'

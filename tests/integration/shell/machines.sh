@@ -49,7 +49,8 @@ machine() { # machine DIRECTORY: creates a simulated machine.
 }
 
 # follow DRIVER ADDRESS...: runs the driver on a workstation that reaches one new machine at each address. $KTH_DOCS
-# selects other pages. $follow_seconds is the deadline, and with 0 the driver can read the terminal.
+# selects other pages. $follow_seconds is the deadline, and with 0 the driver can read the terminal. The workstation gets a
+# copy of $scratch/application, if that exists.
 follow() {
   local desk=$scratch/desk host spaces=(--mount --net --pid --fork --kill-child)
   local deadline=(timeout $((${follow_seconds:-300} * factor)))
@@ -58,6 +59,7 @@ follow() {
   machine "$desk"
   for host in "${@:2}"; do machine "$desk/machines/$host"; done
   cp -r "${KTH_DOCS:-docs}" "$desk/root/pages"
+  [ ! -d "$scratch/application" ] || cp -r "$scratch/application" "$desk/root"
   touch "$desk/root"/{kathikond,kathikon}_0_all.deb
   [ "$(id -u)" -eq 0 ] || spaces+=(--user --map-root-user)
   "${deadline[@]}" unshare "${spaces[@]}" "$0" mounted "$desk" "$bin" "$1" ||
