@@ -7,6 +7,7 @@
 #include "rpc/client/values/payload.h"
 #include "rpc/json/job_dump.h"
 #include "rpc/json/job_import.h"
+#include "rpc/json/queue_json.h"
 #include "rpc/json/settings_dump.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/every_record.h"
@@ -329,6 +330,32 @@ TEST(a_dump_and_a_load_keep_every_setting_of_a_queue)
     assert_memory_equal(&after, &before, sizeof(after));
     buffer_release(&line);
     fixture_free(from);
+}
+
+#define SAMPLE(field) _Generic((field), struct slice : slice_text("x"), default : 1)
+
+TEST(a_dump_and_a_load_keep_every_attribute_of_a_queue)
+{
+    struct queue_attributes before;
+    struct queue_attributes after;
+    struct field_error error;
+    struct json_out out;
+    struct buffer line;
+    struct buffer texts;
+#define F(type, name) before.name = SAMPLE(before.name)
+    FIELDS_queue_attributes(F);
+#undef F
+    buffer_init(&line, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&texts, KTH_COMMAND_BYTES_MAX);
+    json_out_init(&out, &line);
+    json_open_object(&out);
+    queue_json_attributes(&out, &before);
+    json_close_object(&out);
+    assert_true(buffer_reserve(&texts, line.size));
+    assert_true(queue_dump_read_attributes(buffer_slice(&line), &texts, &after, &error));
+    assert_true(queue_attributes_equal(&after, &before));
+    buffer_release(&texts);
+    buffer_release(&line);
 }
 
 /* Stores a paused schedule that uses every field, and whose unique key has a namespace. */
