@@ -2,7 +2,10 @@
 # Selects and runs the linters and tests that a change concerns. `make check-changed` calls this script.
 #
 #   tests/changed.sh MAKE [OPTION...]   runs the selected tests with that command
-#   tests/changed.sh --lint             checks that tests/areas.txt covers every file, and that each of its patterns matches
+#   tests/changed.sh --lint             checks that tests/areas.txt covers every file, and that its patterns and the guards match tests
+#
+# The guards are the tests that "Add something" in CONTRIBUTING.md names. A change to the file where a row of that table starts selects
+# the row's guards, in addition to the tests of the file's area.
 #
 # The change is the difference between the working tree and its merge base with BASE, which defaults to the upstream branch, or else
 # to main. KTH_TESTS lists the names of all tests, and KTH_BUILD is the build directory.
@@ -13,6 +16,21 @@ areas=tests/areas.txt
 build=${KTH_BUILD:-build/release}
 read -ra tests <<<"${KTH_TESTS:?run this script with make check-changed}"
 mapfile -t rows < <(grep -vE '^(#|$)' "$areas")
+
+# Prints "PATH TEST" for each guard, where PATH is the first path in the column "Start with", or else "-". The text after the table
+# belongs to the first row.
+read_guards() {
+  awk '/^## / { is_inside = $0 == "## Add something" }
+    !is_inside { next }
+    { path = first }
+    /^[|]/ {
+      split($0, cells, "|")
+      path = match(cells[3], /`[^` ]+\/[^` ]+`/) ? substr(cells[3], RSTART + 1, RLENGTH - 2) : "-"
+      if (++row == 3) first = path
+    }
+    { for (i = split($0, parts, "`"); i > 0; i--) if (parts[i] ~ /^test_[a-z0-9_.]+$/) print path, parts[i] }' CONTRIBUTING.md
+}
+mapfile -t guards < <(read_guards)
 
 die() {
   printf 'check-changed: %s\n' "$*" >&2
@@ -36,9 +54,10 @@ matching() {
   done
 }
 
-# tests_for PATH: prints the test that this file is, or else the tests of its area and the scripts that name it.
+# tests_for PATH: prints the test that this file is, or else the tests of its area and the scripts that name it. Also prints its guards.
 tests_for() {
-  local patterns=()
+  local patterns=() guard
+  for guard in "${guards[@]}"; do [[ $1/ != "${guard% *}"/* ]] || matching "${guard#* }"; done
   [[ $1 != tests/* ]] || ! matching "${1%.c}" | grep . || return 0
   find_row "$1" && read -ra patterns <<<"${row//\{dir\}/${1%/*}}"
   [[ $1 != */* ]] || mapfile -t -O "${#patterns[@]}" patterns < <(git grep -lF -e "$1" -- 'tests/integration/*/test_*.sh')
@@ -61,9 +80,19 @@ lint() {
   done
 }
 
+# Prints the problems of the guards.
+lint_guards() {
+  local guard
+  [ ${#guards[@]} -gt 0 ] || echo 'the section "Add something" names no test'
+  for guard in "${guards[@]}"; do
+    [ -e "${guard% *}" ] || echo "the row that names ${guard#* } does not start with the path of an existing file"
+    [ -n "$(matching "${guard#* }")" ] || echo "no test matches ${guard#* }"
+  done
+}
+
 if [ "${1:-}" = --lint ]; then
   [ -e .git ] || exec echo 'MISSING: this check needs a git clone'
-  ! lint | sort -u | sed "s|^|$areas: |" | grep .
+  ! { lint | sed "s|^|$areas: |" && lint_guards | sed 's|^|CONTRIBUTING.md: |'; } | sort -u | grep .
   exit
 fi
 
