@@ -55,3 +55,8 @@ results 7 | jq -c '.peer = "0.3.0"' >"$scratch/against"
 publish "$scratch/against"
 diff "$scratch/before" "$page" || fail 'a comparison with an earlier release was published'
 passed 'a comparison with an earlier release changes no table'
+
+sed -i -E '/<!-- throughput -->/,/<!-- end of throughput -->/ s/on release [0-9.]*[0-9]/on release 0.9.0/' "$page"
+publish "$scratch/first"
+expect_text "$readme" '0.9.0 and ' # As text, 0.9.0 would come last.
+passed 'the README lists the measured releases in the order of their versions'

@@ -7,7 +7,7 @@ releases=$({
   echo '0.1.0 02aca889e16069c079b2604de8ccacab44a6d17c'
   echo '0.2.0~dev 675d481ca43d66005b02544fa72ebfa9fa9102aa'
   "$root/tests/releases/build" --earlier
-} | sort -u)
+} | sort -uV)
 settings=/etc/kathikon/kathikond.conf
 
 # install_version SYSTEM VERSION: its packages, which lie in /root/VERSION.

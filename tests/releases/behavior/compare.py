@@ -121,13 +121,18 @@ def output_problems(entries, releases, today, path):
             for (case, was, now), versions in unlisted.items())
 
 
+def by_version(paths: Iterator[Path]) -> list[Path]:
+    """Returns files that are named after releases, the oldest release first."""
+    return sorted(paths, key=lambda path: [*map(int, path.stem.split("."))])
+
+
 def main(differences, changelog, outputs):
     """Prints the known regressions and the problems, and returns the exit code."""
     subject = differences.parent.name
     try:
         entries = read_entries(differences, changelog)
         today = read_output(outputs / "today.txt")
-        releases = {path.stem: read_output(path) for path in sorted(outputs.glob("[0-9]*.txt"))}
+        releases = {path.stem: read_output(path) for path in by_version(outputs.glob("[0-9]*.txt"))}
         restored = {setting: read_output(outputs / f"today-{setting}.txt") for setting in needed_settings(entries)}
     except Malformed as error:
         print(f"FAILED: {subject}: {error}")
@@ -137,7 +142,7 @@ def main(differences, changelog, outputs):
             print(f"known regression of {subject}, compared with {' '.join(entry.releases)}: {entry.regression}")
     if any(entry.regression for entry in entries):
         print(f"WARNING: tests/releases/behavior/{subject}/differences.txt lists known regressions")
-    skipped = sorted(path.stem for path in outputs.glob("*.skipped"))
+    skipped = [path.stem for path in by_version(outputs.glob("*.skipped"))]
     problems = [*entry_problems(entries, releases, skipped, today), *conflict_problems(entries, restored),
                 *output_problems(entries, releases, today, differences)]
     for problem in problems:

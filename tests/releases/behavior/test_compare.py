@@ -17,7 +17,7 @@ class Compare(unittest.TestCase):
     def expect(self, code, text, entries="", older="", old="step: runs: 1\n", today="step: runs: 2\n", restored=""):
         """Checks the comparer's exit code and a part of its report, and returns the report."""
         files = {"differences.txt": entries, "changelog": "- A step runs\n  again.\n", "0.3.0.txt": older, "0.4.0.txt": old, "today.txt": today,
-                 "today-0.4.txt": restored, "0.2.0.skipped": ""}
+                 "today-0.4.txt": restored, "0.2.0.skipped": "", "0.10.0.txt": ""}
         with tempfile.TemporaryDirectory() as directory, redirect_stdout(io.StringIO()) as report:
             for name, content in files.items():
                 Path(directory, name).write_text(content)
@@ -70,6 +70,9 @@ class Compare(unittest.TestCase):
         self.expect(1, stale, CORRECTION, old="step: runs: 0\n")
         self.expect(1, stale, CORRECTION.replace("0.4.0", "0.3.0 0.4.0"))
         self.expect(1, stale, CORRECTION.replace("runs: 2", "runs: 1"), today="step: runs: 1\n")
+
+    def test_releases_are_listed_in_the_order_of_their_versions(self):
+        self.expect(1, "the releases are 0.2.0 0.3.0 0.4.0 0.10.0", CORRECTION.replace("0.4.0", "0.4"))
 
     def test_today_must_print_every_combination_of_a_release(self):
         self.expect(1, "0.4.0 prints 'step', but today's code does not", today="")
