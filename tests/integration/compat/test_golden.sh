@@ -47,9 +47,19 @@ holds() {
   [ ! -s "$here/changed" ] || fail "lost or changed: $(head -n 3 "$here/changed")"
 }
 
-# has_level LEVEL: the release supports that feature level. Releases 0.1.0 to 0.9.0 each added one level.
+# The first release of each feature level. A release that adds no level needs no entry.
+first_release=([1]=0.1.0 [2]=0.2.0 [3]=0.3.0 [4]=0.4.0 [5]=0.5.0 [6]=0.6.0 [7]=0.7.0 [8]=0.8.0 [9]=0.9.0)
+
+# has_level LEVEL: the release supports that feature level.
 has_level() {
-  [[ $version != 0.[0-$(($1 - 1))].* ]]
+  [ -n "${first_release[$1]:-}" ] && printf '%s\n' "${first_release[$1]}" "$version" | sort -CV
+}
+
+# The served data has the level that `first_release` gives its release, so no check of a level is left out.
+has_level_of_release() {
+  local level
+  level=$("$kathikon" --json stats | jq .level)
+  has_level "$level" && ! has_level $((level + 1))
 }
 
 # ---- Feature level 3: the data of tests/releases/level3.c ----
@@ -361,6 +371,7 @@ data_directory() {
   "$kathikond" --verify "$here/node" >"$here/verified" 2>&1 || fail "the data directory: $(cat "$here/verified")"
   diff <(grep -oE "$facts" "$golden/verified") <(grep -oE "$facts" "$here/verified") || fail 'the data directory holds another state'
   serves "$here/node"
+  has_level_of_release || fail "the data of $version has another feature level than first_release gives it"
   holds true
   if has_level 3; then
     holds_level3 first # from the snapshot
