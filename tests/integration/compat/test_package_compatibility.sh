@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Backward compatibility of the language packages, for each release that has programs in tests/releases/programs:
+# Backward compatibility of the language packages, for each release since 0.3.0:
 #
 # - The release's public names and signatures are all in today's package.
 # - The programs pass with today's package and node.
@@ -9,6 +9,7 @@
 # - The programs pass with the release's package, which comes from git. So a program cannot be adapted to a breaking change.
 # - The release's package still finds its job when another team has used the job's idempotency key (tests/releases/collision).
 #
+# A release without its own directory in tests/releases/programs uses the programs of the release before it.
 # The programs of the upcoming release, which tests/releases/build does not list yet, run only with today's package.
 #
 #   tests/integration/compat/test_package_compatibility.sh [--all] [LANGUAGE...]   python, javascript, ruby, go, elixir; default: all five
@@ -95,11 +96,11 @@ survives_collision() (
 )
 
 # check_package LANGUAGE NAME TREE: writes the API of the package in that tree to $scratch/LANGUAGE-NAME.api. If NAME is one of
-# $running, the programs of $version must also pass with that package.
+# $running, the programs in $programs must also pass with that package.
 check_package() {
   local here=$scratch/$version/$1-$2 runs=
   [[ " $running " != *" $2 "* ]] || runs=yes
-  cp -r "$root/tests/releases/programs/$version/$1" "$here"
+  cp -r "$programs/$1" "$here"
   (
     cd "$here" && "use_$1" "$3/client/$1" || exit 1
     [ -e "$scratch/$1-$2.api" ] || "${list_api[@]}" >"$scratch/$1-$2.api" || exit 1
@@ -108,7 +109,7 @@ check_package() {
   ) >"$here.log" 2>&1 </dev/null ||
     fail "$1: the checks of $version fail with the package of $2:"$'\n'"$(tail -n 60 "$here.log" | cut -c 1-300)"
   "$root/tests/support/skips" "$here.log"
-  [ -z "$runs" ] || passed "$1: the programs of $version pass with the package of $2"
+  [ -z "$runs" ] || passed "$1: the programs of ${programs##*/} pass with the package of $2"
 }
 
 # keeps_api LANGUAGE
@@ -133,8 +134,8 @@ releases=$("$root/tests/releases/build" --list | cut -d ' ' -f 1 | xargs)
 running="today 0.3.0 ${releases##* }" # 0.3.0 is the oldest release with programs.
 if [ "${1:-}" = --all ]; then running="today $releases" && shift; fi
 [ $# -gt 0 ] || set -- python javascript ruby go elixir
-for programs in "$root"/tests/releases/programs/*; do
-  version=${programs##*/}
+for version in $({ "$root/tests/releases/build" --since 0.3.0 && ls "$root/tests/releases/programs"; } | sort -uV); do
+  [ ! -d "$root/tests/releases/programs/$version" ] || programs=$root/tests/releases/programs/$version
   commit=$("$root/tests/releases/build" --list | awk -v version="$version" '$1 == version { print $2 }')
   mkdir "$scratch/$version"
   if [ -z "$commit" ]; then
@@ -147,7 +148,8 @@ for programs in "$root"/tests/releases/programs/*; do
     fail "cannot take the packages of $version from git; in a shallow clone, run git fetch --unshallow"
   for language; do
     check_package "$language" "$version" "$scratch/$version"
-    check_package "$language" today "$root"
+    [ "${programs##*/}" != "$version" ] || check_package "$language" today "$root"
     keeps_api "$language"
   done
 done
+[ -e "$scratch/$1-${releases##* }.api" ] || fail "the packages of the newest release, ${releases##* }, were not checked"

@@ -36,8 +36,6 @@ if [ "$*" = quick ]; then
 elif [ $# -gt 0 ]; then
   rows_pass "$@"
 else
-  # The releases that have language packages also have programs for them.
-  for version in $(tests/releases/build --list | cut -d ' ' -f 1); do
-    [ ! -d "tests/releases/programs/$version" ] || rows_pass "$version"
-  done
+  # The language packages exist since 0.3.0.
+  for version in $(tests/releases/build --since 0.3.0); do rows_pass "$version"; done
 fi
