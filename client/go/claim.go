@@ -136,8 +136,8 @@ func (e *engine) claimFailed(one *claim, err error) error {
 	return err
 }
 
-// accept starts the first count jobs of a claim, and buffers the others. It counts the goroutines
-// that have not begun to run in starting. The caller must hold the lock.
+// accept starts the first count jobs of a claim, and buffers the others. It counts the jobs in
+// starting until they call markStarted. The caller must hold the lock.
 func (e *engine) accept(jobs []jobRecord, count int, sent time.Time, starting *sync.WaitGroup) {
 	isLate := e.quiet
 	for i := range jobs {
@@ -146,10 +146,8 @@ func (e *engine) accept(jobs []jobRecord, count int, sent time.Time, starting *s
 		if e.held[running.Token] = running; i < count {
 			e.busy++
 			starting.Add(1)
-			go func() {
-				starting.Done()
-				e.job(running, isLate)
-			}()
+			running.starting = starting
+			go e.job(running, isLate)
 		} else {
 			e.prefetch.buffer = append(e.prefetch.buffer, running)
 		}

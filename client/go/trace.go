@@ -63,6 +63,7 @@ func (c *Client) startSpan(r *Running) (context.Context, func(error)) {
 	if c == nil || c.config.Tracing == nil || c.config.Tracing.Start == nil {
 		return r.ctx, func(error) {}
 	}
+	r.markStarted()
 	span := Span{Name: r.Task, Parent: Carrier{}, Attributes: map[string]string{"messaging.system": "kathikon",
 		"messaging.operation.name": "process", "messaging.operation.type": "process",
 		"messaging.destination.name": r.Queue, "messaging.message.id": r.ID}}
