@@ -379,7 +379,7 @@ def print_tables(headers, lines):
 
 SYSTEMS = {"kathikon-3": "**Kathikon, 3 nodes**", "nats-3": "NATS, 3", "rabbitmq-3": "RabbitMQ, 3", "kathikon-1": "**Kathikon, 1 node**",
            "redis-1": "Redis", "postgres-1": "PostgreSQL", "beanstalkd-1": "beanstalkd"}
-WORKLOADS = {"enq-sync": "Enqueue, 1 connection", "enq-conc64": "Enqueue, 64 connections", "enq-pipe256": "Enqueue, 256 in flight",
+WORKLOADS = {"enq-sync": "Enqueue, 1 connection", "enq-conc64": "Enqueue, 64 connections",
              "enq-batch100": "Enqueue, 100 per request", "con-conc64": "Process, 64 connections",
              "con-batch100": "Process, 100 per request", "mixed-peak": "End to end, 32 producers and 32 workers"}
 LARGE = {"enq-large": "Enqueue, 64 connections", "con-large": "Process, 64 connections",
@@ -426,10 +426,7 @@ def latency_rows(lines: dict) -> dict[str, list[str]]:
         if (OURS, phase) in lines:
             p50, p99 = (median(lines[OURS, phase], f"{name}_{part}_us") / 1000 for part in ("p50", "p99"))
             rows[f"{label} (p50, p99)"] = [f"{p50:.1f}, {p99:.1f} ms"]
-    for phase, label, unit in (("web-conc64", "Enqueue rate over HTTP with 64 connections", " jobs/s"),
-                               ("web-lines", "Enqueue rate over HTTP with bulk requests", " jobs/s"),
-                               ("sqs-send-share", "Signed SQS sends", "% of the rate over HTTP"),
-                               ("deep-share", "End-to-end rate with a million waiting jobs", "% of the rate with a thousand"),
+    for phase, label, unit in (("deep-share", "End-to-end rate with a million waiting jobs", "% of the rate with a thousand"),
                                ("deep-memory", "Resident memory per waiting job", " bytes"),
                                ("restart", "Restart of a node with a million jobs", " ms")):
         if (OURS, phase) in lines:
