@@ -47,6 +47,17 @@ class QueueTest(UpdateTest):
         self.node.call("PATCH", f"/v1/queues/{queue}", QUEUE | settings)
         return queue
 
+    def test_a_script_reads_the_old_settings_only_if_it_can_omit_a_part(self):
+        def requests(flags):
+            def total():
+                return int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", self.node.call("GET", "/metrics"))[1])
+            queue, before = self.new_queue(), total()
+            self.kathikon(f"queues set {queue} {flags}")
+            return total() - before
+
+        for flags in "--max-attempts 5", "--executing-max 2 --lease 1m --jitter 5":
+            self.assertEqual(requests(flags) + 1, requests(f"{flags} --backoff-cap 1h"), flags)
+
     def check_flags(self, flags, changes, remedies=(), **before):
         """Checks what the flags change, and that the remedies in the warnings restore the values that the command has reset."""
         with self.subTest(flags, **before):
