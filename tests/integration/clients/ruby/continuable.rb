@@ -31,7 +31,9 @@ else
       yield continuation
     rescue Interrupt, StandardError => e
       raise unless e.is_a?(Interrupt) || (resume_errors_after_advancing? && continuation.advanced?)
-      retry_job(**resume_options)
+      resume_job
     end
+
+    def resume_job = retry_job(**resume_options)
   end
 end

@@ -41,12 +41,23 @@ class RetryingJob < StepJob
   retry_on StandardError, wait: 2.hours, jitter: 0
 end
 
+# Handles every error itself.
+class RescuingJob < StepJob
+  def perform
+    step(:work) do |step|
+      instance_exec(step, &block)
+    rescue StandardError
+      retry_job(wait: 4.hours)
+    end
+  end
+end
+
 # Tests what a continuation keeps between its runs, and when it runs again.
 class RailsContinuationsTest < Minitest::Test
   TIMEOUT = 30 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
   DAY, TIME = Date.new(2027, 1, 3), Time.utc(2027, 1, 3, 4, 5, 6, 789_012)
   JSON_CURSORS = [7, 1.5, "b", true, [1, ["a"]], { "page" => { "row" => nil } }].freeze
-  TYPED_CURSORS = [DAY, TIME, TIME.in_time_zone, TIME.to_datetime, :b, 90.minutes, Account.find(7), Account, [DAY, 7],
+  TYPED_CURSORS = [DAY, TIME, TIME.in_time_zone, TIME.to_datetime, 90.minutes, Account.find(7), Account, [DAY, 7],
                    { "day" => DAY }.with_indifferent_access, *([BigDecimal("19.99"), 1..5] if ActiveJob.version >= Gem::Version.new("7.1"))].freeze
   CONVERTS_CURSORS = ActiveJob.version >= Gem::Version.new("8.2.a")
   there, done = Thread::Queue.new, Thread::Queue.new
@@ -127,6 +138,10 @@ class RailsContinuationsTest < Minitest::Test
       assert_equal [2, 2, DAY, DAY], [cursor.fetch(:page), cursor.fetch("page"), nested[:day], nested["day"]]
     end
 
+    def test_symbols_in_a_cursor_with_a_json_form_become_strings
+      assert_equal ["b", %w[mail sms], { "page" => "c" }, [DAY, :d]], resume_at([:b, %i[mail sms], { page: :c }, [DAY, :d]]).first
+    end
+
     def test_a_cursor_that_the_job_has_serialized_itself_is_left_alone
       cursor = ActiveJob::Arguments.serialize([DAY])
       assert_equal [cursor], resume_at([cursor]).first
@@ -141,15 +156,12 @@ class RailsContinuationsTest < Minitest::Test
       assert_equal [[nil, true], [nil, true], [["work", { "page" => "b" }], true], [["work", { "page" => 2 }], false]], stored
     end
 
-    def test_a_deleted_record_restarts_the_step
-      seen, record = resume_at([1, Account.new(404)])
-      assert_equal [[1, nil], "completed", []], [seen, record["state"], record["errors"]]
-      assert_match(/WARN.*StepJob restarts its step work.*no account/, @log.string)
-    end
-
-    def test_a_failed_lookup_of_a_record_restarts_no_step
-      seen, record = resume_at([Account.new(503)])
-      assert_equal [[], "discarded"], [seen, record["state"]]
+    def test_a_record_that_cannot_be_loaded_restarts_the_step
+      [404, 503].each do |id|
+        seen, record = resume_at([1, Account.new(id)])
+        assert_equal [[1, nil], "completed", []], [seen, record["state"], record["errors"]]
+      end
+      assert_equal 2, @log.string.scan(/WARN.*StepJob restarts its step work.*no account/).size
     end
   end
 
@@ -174,6 +186,11 @@ class RailsContinuationsTest < Minitest::Test
 
   def test_an_error_without_a_valid_delay_waits_as_rails_requests
     assert_equal [5, 5, 5], [IOError, Kathikon::Retry, Kathikon::Snooze.new("soon")].map { |error| hours_to_wait(after_raising(error)) }
+  end
+
+  def test_a_job_that_rescues_an_error_chooses_its_own_retry
+    records = [Kathikon::Discard.new("no"), Kathikon::Retry.new(after: 3.hours)].map { |error| after_raising(error, RescuingJob) }
+    assert_equal([4, 4], records.map { |record| hours_to_wait(record) })
   end
 
   def test_retry_on_still_decides_about_a_snooze_that_it_catches

@@ -109,6 +109,13 @@ class RailsQueuesTest < Minitest::Test
     result_of(client.enqueue("PlainJob", { job_class: "PlainJob" }).id)
   end
 
+  def test_a_worker_starts_if_a_class_cannot_name_its_adapter
+    application({ plain: "", routed: "def self.queue_adapter = raise('no tenant')" }, config: "config.active_job.queue_adapter = :async")
+    start_worker
+    assert_equal %w[default], served_queues
+    refute_match(/WARN/, log)
+  end
+
   def test_a_worker_does_not_warn_if_one_class_uses_kathikon
     application({ plain: "", moved: "self.queue_adapter = :kathikon" }, config: "config.active_job.queue_adapter = :async")
     start_worker

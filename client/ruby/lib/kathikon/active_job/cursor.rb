@@ -16,7 +16,9 @@ module Kathikon
         def store(data)
           name, cursor = step_of(data, "current")
           return data if json?(cursor)
-          continuation = storable?(cursor) ? data["continuation"] : data["continuation"].except("current")
+          text = json_of(cursor)
+          continuation = text ? data["continuation"] : data["continuation"].except("current")
+          cursor = JSON.parse(text).first if text # Jobs rely on getting its symbols back as strings, as from any backend of Rails 8.1.
           data.merge("continuation" => continuation.merge(KEY => [name, ActiveJob::Arguments.serialize([cursor]).first]))
         rescue ActiveJob::SerializationError
           data
@@ -28,8 +30,7 @@ module Kathikon
           return data unless name
           data.merge("continuation" => data["continuation"].merge("current" => [name, RAILS_CONVERTS ? argument : deserialize(argument)]))
         rescue ActiveJob::DeserializationError => e
-          raise unless defined?(ActiveRecord::RecordNotFound) && e.cause.is_a?(ActiveRecord::RecordNotFound)
-          Kathikon.log(:warn, "#{data["job_class"]} restarts its step #{name}, because a record in its cursor is gone: #{e.cause.message}")
+          Kathikon.log(:warn, "#{data["job_class"]} restarts its step #{name}, because its cursor cannot be loaded: #{e.message}")
           data
         end
 
@@ -55,11 +56,11 @@ module Kathikon
           end
         end
 
-        # Returns whether the cursor has a JSON form, as symbols do.
-        def storable?(cursor)
+        # Returns the JSON of a list that holds the cursor, or nil if the cursor has no JSON form. Symbols have one.
+        def json_of(cursor)
           Kathikon.to_json([cursor])
         rescue TypeError
-          false
+          nil
         end
       end
     end

@@ -27,6 +27,8 @@ module Kathikon
           Kathikon.log(:warn, "no job class uses Kathikon, so perform_later does not reach this worker. Change config.active_job.queue_adapter " \
                               "from :#{ActiveJob::Base.queue_adapter_name} to :kathikon, and check that config/environments/#{::Rails.env}.rb " \
                               "does not override it")
+        rescue StandardError
+          nil # A class may choose its adapter only during a request, and may then choose Kathikon.
         end
 
         # A declared queue that no claim could name becomes optional, so that the worker skips it with
