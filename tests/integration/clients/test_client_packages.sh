@@ -81,9 +81,9 @@ PROGRAM
 }
 
 runs_javascript clone documented javascript install
-[ ! -L "$scratch/clone/node_modules/kathikon" ] || fail 'npm only links to the clone'
-(cd "$scratch" && quietly documented javascript package) || exit 1
-runs_javascript archive npm install "$(echo "$scratch"/kathikon-*.tgz)"
+mkdir "$scratch/elsewhere" && cp "$scratch"/clone/{package.json,package-lock.json,kathikon-*.tgz} "$scratch/elsewhere"
+(cd "$scratch/elsewhere" && quietly npm ci && quietly node --input-type=module -e 'import "kathikon"') || exit 1
+mv "$scratch"/clone/kathikon-*.tgz "$scratch"
 runs_javascript git npm install "git+file://$scratch/tree#$commit"
 [ ! -e "$scratch/git/node_modules/kathikon/raft_fsm" ] || fail 'npm installs the whole tree'
 mkdir "$scratch/npm_12"
