@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {fork} from "node:child_process";
 import {createHash, randomBytes} from "node:crypto";
 import {once} from "node:events";
-import {createServer} from "node:http";
+import {createServer, request as forward} from "node:http";
 import process from "node:process";
 import {after, before, test} from "node:test";
 import {setTimeout as sleep} from "node:timers/promises";
@@ -41,9 +41,9 @@ async function queueOf(t, queue, settings) {
   const add = (args, maxAttempts) => client.enqueue("job", args, {queue, maxAttempts});
 
   // Starts a worker, and crashes it once `count` jobs have started and the job `finished` has completed.
-  async function crash(count, {finished, beforeCrash, whileBlocked, urls = []} = {}) {
+  async function crash(count, {finished, beforeCrash, whileBlocked, urls = [], variables} = {}) {
     await client.resumeQueue(queue);
-    const env = {...process.env, KATHIKON_URL: server.url, KATHIKON_TOKEN: token};
+    const env = {...process.env, KATHIKON_URL: server.url, KATHIKON_TOKEN: token, ...variables};
     const worker = fork(new URL("./crashing.mjs", import.meta.url), [queue, ...urls], {env, stdio: ["pipe", "ignore", "ignore", "ipc"]});
     t.after(() => worker.kill("SIGKILL"));
     const session = async () => (await client.workers()).find(({pid}) => pid === worker.pid);
@@ -98,6 +98,25 @@ test("a second cluster that ignores the lookups of the jobs delays no crash repo
   await until(() => closedBeforeReport !== undefined);
   assert.equal(closedBeforeReport, 0);
   assert.deepEqual(await outcomes(...jobs), [["clusters", "waiting", busy, thrown], ["clusters", "waiting"]]);
+});
+
+test("the watchdog looks up each job once for all pools, and renews the leases meanwhile", async (t) => {
+  const {add, crashAfterJob} = await queueOf(t, "lookups", {leaseMs: 15000});
+  const running = await add(), lookups = [];
+  let hasRenewed = false;
+  const port = await listen(t, createServer(async (request, response) => {
+    const {method, url, headers} = request;
+    if (url.includes("/heartbeat")) hasRenewed ||= lookups.some(({destroyed}) => !destroyed);
+    if (method === "GET" && url.startsWith(`/v1/jobs/${running.id}`)) {
+      lookups.push(request.socket);
+      await until(() => hasRenewed || request.socket.destroyed);
+    }
+    const upstream = forward(server.url + url, {method, headers}, (reply) => reply.pipe(response.writeHead(reply.statusCode, reply.headers)));
+    response.on("close", () => upstream.destroy());
+    request.pipe(upstream.on("error", () => response.destroy()));
+  }));
+  await crashAfterJob(1, {variables: {KATHIKON_URL: `http://127.0.0.1:${port}`, OTHER_POOL: "1"}});
+  assert.deepEqual([lookups.length, hasRenewed], [1, true]);
 });
 
 test("a crash that fails the running jobs requeues a job that the process never received", async (t) => {
