@@ -14,7 +14,7 @@ after(() => server.stop());
 const run = (...args) => execFileSync(process.execPath, [fileURLToPath(new URL("./surviving.mjs", import.meta.url)), ...args],
   {env: {...process.env, KATHIKON_URL: server.url}, encoding: "utf8", timeout: hangMs});
 
-test("the worker names the job that may hang once, and lets that job finish", () => {
+test("the worker names the job that may hang once for its task, and lets that job finish", () => {
   const wanted = /^kathikon: job ID \(import\): .* may hang; .* timeLimitMs .*\ncompleted\n$/;
   assert.match(run("exception", "Infinity", "uncaughtException"), wanted);
   assert.match(run("rejection", "Infinity", "uncaughtException", "unhandledRejection"), wanted);

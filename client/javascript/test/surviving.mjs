@@ -1,7 +1,7 @@
 // The program for handled_errors.test.mjs. Usage: surviving.mjs FAULT TIME_LIMIT_MS [EVENT...]
 //
-// It runs one job whose callbacks fail twice, and listens for the events, as Next.js does. It prints the worker's warnings about
-// that job, and then the job's state.
+// It runs two jobs whose callbacks fail twice, and listens for the events, as Next.js does. It prints the worker's warnings about
+// those jobs, and then the first job's state.
 import {once} from "node:events";
 import process from "node:process";
 import {setImmediate} from "node:timers";
@@ -30,6 +30,7 @@ async function main() {
   }, {timeLimitMs: Number(limit)}).start();
 
   await job.result().catch(() => undefined);
+  await (await client.enqueue("import", {}, {queue, maxAttempts: 1})).result().catch(() => undefined);
   await worker.end();
   console.log((await client.get(job.id)).state);
 }
