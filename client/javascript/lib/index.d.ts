@@ -61,12 +61,6 @@ export interface Options {
   expiresAt?: Date | number | string;
 }
 
-/**
- * The job options of one call, which override the task's defaults. Null clears a default. An option that is set to
- * undefined also clears its default, but with a warning.
- */
-export type Overrides = {[Name in keyof Options]?: Options[Name] | null};
-
 /** Options for every request. If `signal` aborts a request, the request may or may not have been applied. */
 export interface CallOptions {
   signal?: AbortSignal;
@@ -80,7 +74,7 @@ export class DefinedJob<Args = any, Result = any> {
   /** Exists only for type checking. */
   readonly types?: {args: Args; result: Result};
   /** Enqueues a job like `Client.enqueue()`, with the task's client or else with a client for the environment's cluster. */
-  enqueue(args: Args, options?: (Options | Overrides) & CallOptions): Promise<Job<Result>>;
+  enqueue(args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
 }
 /**
  * Defines a task: `const sendMail = defineJob<{to: string}, string>("mail.send", {queue: "mail"})`. Throws TypeError
@@ -96,15 +90,12 @@ type Names<Jobs> = keyof Jobs & string;
 export type NewJob<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> =
   | {[Name in Names<Jobs>]: Options & {worker: Name; args?: Jobs[Name]["args"]}}[Names<Jobs>]
   | (Options & {worker: DefinedJob; args?: any});
-/** An unsent job of a task, in which null can clear a default. Only parameters use it, so that readers need no check for null. */
-type TaskJob = Overrides & {worker: DefinedJob; args?: any};
-type MixedJobs<Jobs extends Record<keyof Jobs, JobType>> = Iterable<NewJob<Jobs> | TaskJob> | AsyncIterable<NewJob<Jobs> | TaskJob>;
 
 /**
  * Creates an unsent job with its id assigned, so you can store the id and safely send the job more than once. Pass any
  * `key` here, because a key that is set later does not change the id.
  */
-export function newJob<Args = unknown>(worker: string | DefinedJob<Args>, args?: Args, options?: Options | Overrides): Options & {worker: string; args: Args; id: string};
+export function newJob<Args = unknown>(worker: string | DefinedJob<Args>, args?: Args, options?: Options): Options & {worker: string; args: Args; id: string};
 
 /**
  * The summary of a bulk enqueue. `new` and `exists` count the jobs that were created and already enqueued. `duplicates`
@@ -177,8 +168,8 @@ export class Spool {
    * Writes a job to the spool and resolves to its id once it is on disk. Rejects if the disk is more than 90% full.
    * Rejects with OutcomeUnknown if the file was written but could not be made durable.
    */
-  enqueue(worker: string | DefinedJob<any, any>, args?: unknown, options?: Options | Overrides): Promise<string>;
-  enqueue(job: NewJob | TaskJob): Promise<string>;
+  enqueue(worker: string | DefinedJob<any, any>, args?: unknown, options?: Options): Promise<string>;
+  enqueue(job: NewJob): Promise<string>;
 }
 
 export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
@@ -196,15 +187,15 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   enqueue<Name extends Names<Jobs>>(
     worker: Name,
     args?: Jobs[Name]["args"],
-    options?: (Options | Overrides) & CallOptions,
+    options?: Options & CallOptions,
   ): Promise<Job<Jobs[Name]["result"]>>;
-  enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: (Options | Overrides) & CallOptions): Promise<Job<Result>>;
-  enqueue(job: NewJob<Jobs> | TaskJob, options?: CallOptions): Promise<Job>;
+  enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
+  enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
   /**
    * Enqueues any number of jobs, up to 1,000 per request. If the cluster rejects a job, it still stores the other jobs
    * in that request. The call then rejects with an error that names the job, and sends no more requests.
    */
-  enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>> | MixedJobs<Jobs>, options?: CallOptions): Promise<Made>;
+  enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
   /** Resolves to the job's full record. Rejects with NotFound if the job does not exist. */
   get(id: string, options?: CallOptions): Promise<any>;
   /**
@@ -225,7 +216,7 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   schedule(
     name: string,
     cron: string,
-    job: NewJob<Jobs> | TaskJob,
+    job: NewJob<Jobs>,
     options?: CallOptions & {zone?: string; missed?: "skip" | "once" | "all"; skipOverlap?: boolean},
   ): Promise<void>;
   /**
@@ -241,14 +232,14 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
    * `key` stays open instead, for the next attempt.
    */
   batch(
-    options?: CallOptions & {then?: NewJob<Jobs> | TaskJob; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string} & BatchOptions,
+    options?: CallOptions & {then?: NewJob<Jobs>; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string} & BatchOptions,
     fill?: (batch: Batch<Jobs>) => unknown,
   ): Promise<Batch<Jobs>>;
   /**
    * Applies queue settings and schedules, and resolves to the changes. Call this once per deployment. Pauses are kept,
    * and invalid input changes nothing. With `dryRun`, the changes are only returned.
    */
-  declare(declaration: Declaration<Jobs> | MixedDeclaration<Jobs>, options?: CallOptions & {dryRun?: boolean}): Promise<Change[]>;
+  declare(declaration: Declaration<Jobs>, options?: CallOptions & {dryRun?: boolean}): Promise<Change[]>;
   /** Selects the jobs that match all the given filters. Throws TypeError if a filter is undefined, null or empty. */
   jobs(filter?: CallOptions & {queue?: string; task?: string; tag?: string; group?: string; batch?: string; states?: readonly State[]}): Selection;
   /** Resolves to the full record of the job that holds a unique key, or null. `queue` limits the search. */
@@ -282,9 +273,6 @@ export interface Declaration<Jobs extends Record<keyof Jobs, JobType> = AnyJobs>
   schedules?: Record<string, {cron: string; job: NewJob<Jobs>; zone?: string; missed?: "skip" | "once" | "all"; skipOverlap?: boolean}>;
   queues?: Record<string, QueueSettings>;
 }
-type MixedDeclaration<Jobs extends Record<keyof Jobs, JobType>> = Omit<Declaration<Jobs>, "schedules"> & {
-  schedules?: Record<string, Omit<Required<Declaration>["schedules"][string], "job"> & {job: NewJob<Jobs> | TaskJob}>;
-};
 
 /** The settings of a queue. An omitted setting is unchanged, and null restores the default. */
 export interface QueueSettings {
@@ -381,11 +369,11 @@ export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   enqueue<Name extends Names<Jobs>>(
     worker: Name,
     args?: Jobs[Name]["args"],
-    options?: (Options | Overrides) & CallOptions,
+    options?: Options & CallOptions,
   ): Promise<Job<Jobs[Name]["result"]>>;
-  enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: (Options | Overrides) & CallOptions): Promise<Job<Result>>;
-  enqueue(job: NewJob<Jobs> | TaskJob, options?: CallOptions): Promise<Job>;
-  enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>> | MixedJobs<Jobs>, options?: CallOptions): Promise<Made>;
+  enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
+  enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
+  enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
   /** Opens a nested batch, which counts as one member. It takes the same arguments as `Client.batch()`. */
   batch: Client<Jobs>["batch"];
   /** Closes the batch to new jobs. The batch finishes once all its members have finished. */

@@ -95,7 +95,7 @@ export function whole(job, name = "job") {
   for (const [option, value] of Object.entries(job.worker.options)) {
     if (merged[option] !== undefined || value === undefined || value === null) continue;
     warnOnce(`undefined ${option}`, () => `${merged.worker}: the option ${option} is undefined, which erases the task's default; ` +
-      "omit the option to keep the default, or pass null to clear it");
+      "omit the option to keep the default, or pass null (in TypeScript, null!) to clear it");
   }
   return merged;
 }
