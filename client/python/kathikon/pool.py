@@ -179,9 +179,10 @@ def _close_all(idle: list[tuple[Stream, float]]) -> None:
             idle.pop()[0].close()
 
 
-def patched_sleep(seconds: float) -> None:
-    """Call the current time.sleep(), which gevent and eventlet can replace after this module's import."""
-    time.sleep(seconds)
+def patched_sleep(seconds: float, imported: Callable[[float], None] = time.sleep) -> None:
+    """Sleep with gevent or eventlet, even if it replaced time.sleep() after this module's import. Ignore an application's mock."""
+    is_green = str(getattr(time.sleep, "__module__", "")).startswith(("gevent", "eventlet"))
+    (time.sleep if is_green else imported)(seconds)
 
 
 class Blocking(Pool):

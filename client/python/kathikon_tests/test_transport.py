@@ -18,7 +18,7 @@ from unittest import mock
 
 from kathikon import Client, Conflict, Full, Invalid, NewJob, OutcomeUnknown, Refused, Unavailable
 from kathikon.http1 import Unreached, now
-from kathikon.pool import Blocking
+from kathikon.pool import Blocking, patched_sleep
 from kathikon.secret import Secret
 from kathikon.settings import Node, Settings
 from kathikon.silence import SILENCE, Probes, Silent, Watch
@@ -44,6 +44,14 @@ class SilenceTest(unittest.TestCase):
             watch.check()
         probes._run("other")
         self.assertRaises(Silent, watch.check)
+
+
+class SleepTest(unittest.TestCase):
+    def test_a_pause_uses_the_sleep_of_gevent_or_eventlet_but_not_an_applications_mock(self):
+        for module, calls in ("gevent.hub", 1), ("eventlet.greenthread", 1), ("unittest.mock", 0):
+            with self.subTest(module), mock.patch("time.sleep", mock.Mock(__module__=module)) as sleep:
+                patched_sleep(0.000123)
+                self.assertEqual(sleep.call_args_list.count(mock.call(0.000123)), calls)
 
 
 class TriesTest(unittest.TestCase):
