@@ -40,6 +40,11 @@ type backlog struct {
 const testLease = time.Hour
 
 func newBacklog(t *testing.T, jobs int) *backlog {
+	for _, setting := range os.Environ() {
+		if name, _, _ := strings.Cut(setting, "="); strings.HasPrefix(name, "KATHIKON_") {
+			t.Setenv(name, "")
+		}
+	}
 	t.Setenv("KATHIKON_SESSION_TTL_MS", fmt.Sprint(testLease.Milliseconds()))
 	b := &backlog{jobs: jobs, oddLease: testLease, ended: make(chan struct{}), counts: map[string]int{}, delivered: map[int][]string{}}
 	b.onOdd = func() {}
@@ -116,31 +121,27 @@ func (b *backlog) runUntil(t *testing.T, condition func() bool) {
 	}
 }
 
-// The odd job is late, because ownerOf waits for the lock of its task's client. A busy machine can also delay a job after its
-// start, so the test tries several workers.
-func TestJobsShareTheirRequestsEvenIfOneReachesItsHandlerLate(t *testing.T) {
-	const want = "map[claim 4:2 complete 4:1]"
-	var got string
-	for round := 0; round < 1000 && got != want && !t.Failed(); round++ {
-		b := newBacklog(t, 4)
-		other, err := NewClient(Config{URL: strings.Replace(b.worker.client.config.URL, "127.0.0.1", "localhost", 1)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		NewTask[any, any]("odd").On(other).Handle(b.worker, doNothing[any])
-		other.isBound.Store(false) // both clients then share one pool
-		b.onOdd = func() {
-			other.cluster.mu.Lock()
-			time.AfterFunc(10*time.Millisecond, other.cluster.mu.Unlock)
-		}
-		b.runUntil(t, func() bool {
-			got = fmt.Sprint(b.counts)
-			return b.completed >= 4 && b.waiting > 0
-		})
+// The odd job is late, because ownerOf waits for the lock of a client that has a task of the same name.
+func TestTheNextClaimWaitsUntilEveryJobHasReachedItsHandler(t *testing.T) {
+	b := newBacklog(t, 4)
+	other, err := NewClient(Config{URL: strings.Replace(b.worker.client.config.URL, "127.0.0.1", "localhost", 1)})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	NewTask[any, any]("odd", Options{Queue: "unserved"}).On(other).Handle(b.worker, doNothing[any])
+	b.worker.Queues, b.onOdd = []string{"default"}, other.cluster.mu.Lock
+	checks := 0
+	b.runUntil(t, func() bool {
+		if b.completed == 3 && checks < 100 { // these checks give an early claim the time to arrive
+			if checks++; checks == 100 {
+				if len(b.delivered) != 1 {
+					t.Errorf("the worker sent a claim before the last job had started: %v", b.counts)
+				}
+				other.cluster.mu.Unlock()
+			}
+		}
+		return b.completed >= 4 && b.waiting > 0
+	})
 }
 
 // blockingArgs waits in UnmarshalJSON for the channel in decoding.
