@@ -72,7 +72,8 @@ $(SLOW_LINK): $(SLOW_LINK).o
 $(SLOW_SYNC): tests/bench/languages/imitation/slow_sync.c tests/bench/languages/imitation/clock.h $(STAMP) | $(SLOW_LINK)
 	$(say) CC $@
 	$(Q)$(NICE) $(CC) -std=c11 -D_GNU_SOURCE $(WARN) $(WERROR) -I. -O2 -fPIC -shared $< -o $@
-$(call passed,tests/integration/clients/test_bench_imitation.sh): $(SLOW_LINK) $(SLOW_SYNC)
+$(call passed,tests/integration/clients/test_bench_imitation.sh): $(SLOW_LINK) $(SLOW_SYNC) \
+  $(call texts,tests/bench/languages tests/integration/harness)
 bench-languages: $(PROGRAMS) $(SLOW_LINK) $(SLOW_SYNC)
 	@mkdir -p $(BENCH_TO)
 	@$(TEST_ENV) tests/bench/languages/run.py --install --json $(BENCH_TO)/languages.jsonl $(BENCH_OPTIONS) $(ROWS)

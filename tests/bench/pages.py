@@ -76,9 +76,9 @@ def write_headline(root: Path) -> None:
     releases = {crash[-1], silent[-1], *(re.findall(r"on release ([\d.]*\d)", split(page, mark)[1])[0] for mark in ("throughput", "languages"))}
     measured = " and ".join(sorted(releases, key=lambda release: [*map(int, release.split("."))]))
     replace(root / "README.md", "headline", f"""{text}
-**Kathikon is slower where the ratio is below 1.** A ratio is the median of paired runs, and a tie is within their noise.
-In these [benchmarks](docs/benchmarks.md) of {measured}, jobs do nothing, all workers
-have four slots, and all processes share {cores} cores and one disk. Synced servers write every job to disk, and Redis is made to wait for a replica.
+**Kathikon is slower where the ratio is below 1.** A ratio is the median of paired runs{", and a tie is within their noise" * ("| tie" in text)}.
+In these [benchmarks](docs/benchmarks.md) of {measured}, jobs do nothing, all workers have four slots, `prefetch` holds 256 jobs, and all
+processes share {cores} cores and one disk. Synced servers write every job to disk, and Redis is made to wait for a replica.
 Kathikon's three nodes always sync. From C, 64 connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s.
 Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
 """)

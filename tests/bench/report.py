@@ -420,8 +420,7 @@ def print_large(lines):
 
 def latency_rows(lines: dict) -> dict[str, list[str]]:
     rows = {}
-    for phase, name, label in (("enq-sync", "enq", "Enqueue latency with 1 connection"),
-                               ("mixed-half", "enq", "Enqueue latency at half of peak load"),
+    for phase, name, label in (("mixed-half", "enq", "Enqueue latency at half of peak load"),
                                ("hand-over", "e2e", "From enqueue to a waiting worker")):
         if (OURS, phase) in lines:
             p50, p99 = (median(lines[OURS, phase], f"{name}_{part}_us") / 1000 for part in ("p50", "p99"))
