@@ -106,7 +106,7 @@ test("the watchdog looks up each job once for all pools, and renews the leases m
   let hasRenewed = false;
   const port = await listen(t, createServer(async (request, response) => {
     const {method, url, headers} = request;
-    if (url.includes("/heartbeat")) hasRenewed ||= lookups.some(({destroyed}) => !destroyed);
+    if (url.includes("/heartbeat") && lookups.some(({destroyed}) => !destroyed)) hasRenewed = true;
     if (method === "GET" && url.startsWith(`/v1/jobs/${running.id}`)) {
       lookups.push(request.socket);
       await until(() => hasRenewed || request.socket.destroyed);
