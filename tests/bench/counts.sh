@@ -47,7 +47,7 @@ trap 'rm -rf "$folder"' EXIT
 
 # count NAME [ARGUMENT]: runs the program, and writes its counts to $folder/NAME.
 count() {
-  timeout 120 valgrind -q --tool=callgrind --callgrind-out-file="$folder/$1.out" "$program" 1 "${@:2}" >"$folder/log" 2>&1 || {
+  timeout $((120 * ${KTH_TIME_FACTOR:-1})) valgrind -q --tool=callgrind --callgrind-out-file="$folder/$1.out" "$program" 1 "${@:2}" >"$folder/log" 2>&1 || {
     cat "$folder/log"
     die 'callgrind did not run the program to its end'
   }

@@ -17,9 +17,9 @@ class TesterRun:
 
     def count_nodes(self):
         count = 0
-        for path in Path("/proc").glob("[0-9]*/cmdline"):
+        for path in Path("/proc").glob("[0-9]*"):  # With a longer pattern, glob() raises if a process exits.
             with contextlib.suppress(OSError):
-                count += f"--data\0{self.folder}/".encode() in path.read_bytes()
+                count += f"--data\0{self.folder}/".encode() in (path / "cmdline").read_bytes()
         return count
 
     async def is_clean(self):
