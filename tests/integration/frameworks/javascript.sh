@@ -15,8 +15,9 @@ sql 'CREATE TABLE orders (name text)' || fail 'cannot create the table'
 
 # Installs the package into the current directory's application, with the README's command.
 install_kathikon() {
-  quietly npm pack "$root/client/javascript"
-  quietly bash -c "$(grep '^npm install [.]/kathikon' "$readme")"
+  local command
+  command=$(grep -m 1 '^npm install .*npm pack' "$readme") || fail 'the README has no command that installs the package from a clone'
+  quietly env CLONE="$root" bash -c "${command/\/path\/to\/kathikon/\"\$CLONE\"}"
 }
 
 # deploy FLAG...: runs scenario.py in production mode, with a new node and no orders.
