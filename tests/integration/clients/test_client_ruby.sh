@@ -68,7 +68,9 @@ bundler() {
     rm -f Gemfile.lock && grep "$line" README.md >Gemfile && bundle install && bundle exec ruby -e 'require "kathikon/worker"' &&
       bundle exec kathikon-ruby --help | grep -q concurrency || return 1
   done
-  mkdir ../built && blocks README.md ../built && cd ../built && export GEM_HOME=$PWD/gems && bash -e package &&
+  # The system gemrc of conda-forge's Ruby sets gemhome, which overrides GEM_HOME and hides the gems that come with Ruby.
+  echo 'gemhome:' >"$scratch/gemrc"
+  mkdir ../built && blocks README.md ../built && cd ../built && export GEM_HOME=$PWD/gems && GEMRC=$scratch/gemrc bash -e package &&
     "$GEM_HOME/bin/kathikon-ruby" --help | grep -q concurrency
 }
 
