@@ -249,7 +249,6 @@ static void take_method(struct peer_connection *connection, const char *payload)
                            peer_oldest(connection)->jobs);
         } while (all && connection->tag < tag);
     } else if (method == BASIC_DELIVER) {
-        connection->tag = read_64_at(payload + 5 + (uint8_t)payload[4]);
         if (connection->since_ns != 0) peer_claim_took(peer_now_ns() - connection->since_ns);
         connection->since_ns = 0;
     }
@@ -266,6 +265,7 @@ static size_t receive(struct peer_connection *connection, const char *bytes, siz
         if (type == FRAME_METHOD) {
             take_method(connection, payload);
         } else if (type == FRAME_BODY && !peer_is_ending()) {
+            connection->tag++; /* Tags are consecutive, and a delivery counts only with its body. */
             peer_job(connection, "", 0, payload);
             if (connection->held >= peer_options.claim_list) acknowledge(connection);
         }
