@@ -79,9 +79,8 @@ def shape(value):
 
 def swap(text, real):
     """Names what is there in place of what the examples name."""
-    for example, value in real.items():
-        text = text.replace(example, value)
-    return text
+    # This is a single pass, because a random id can contain the example's token.
+    return re.sub("|".join(map(re.escape, real)), lambda match: real[match[0]], text)
 
 
 def examples(content):
@@ -172,3 +171,7 @@ class ExampleTest(ApiTest):
         for operation in document.operations:
             with self.subTest(operation.spec["operationId"]):
                 self.run_examples(operation)
+
+    def test_a_real_id_that_contains_the_example_token_stays_whole(self):
+        job = "01a2e53233dd7fa0a482118c82328a38"
+        self.assertEqual(swap(f"{JOB} {TOKEN}", {JOB: job, TOKEN: "7"}), f"{job} 7")
