@@ -8,7 +8,7 @@ require_relative "kathikon/task"
 
 # Client and worker library for Kathikon, a replicated job queue.
 module Kathikon
-  VERSION = "0.10.0.dev"
+  VERSION = "0.10.0"
 
   class << self
     attr_writer :logger, :client
