@@ -26,7 +26,7 @@ from .spool import Spool
 from .task import Task, task
 from .worker import Worker, stop_workers
 
-__version__ = "0.10.0"
+__version__ = "0.11.0.dev0"
 
 __all__ = [
     "Attempt", "Batch", "Client", "Conflict", "Discard", "Error", "Full", "Invalid", "Job", "JobFailed", "Made", "NewJob", "NotFound",

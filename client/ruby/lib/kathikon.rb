@@ -8,7 +8,7 @@ require_relative "kathikon/task"
 
 # Client and worker library for Kathikon, a replicated job queue.
 module Kathikon
-  VERSION = "0.10.0"
+  VERSION = "0.11.0.dev"
 
   class << self
     attr_writer :logger, :client
