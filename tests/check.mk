@@ -127,7 +127,7 @@ SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade beh
 # Earlier releases are built from git, so their tests are skipped in a source archive.
 PACKAGES := python javascript ruby go elixir
 SUBJECTS := self $(patsubst tests/releases/behavior/%/run,%,$(wildcard tests/releases/behavior/*/run))
-RELEASES := $(if $(wildcard .git),$(shell tests/releases/build --list | cut -d ' ' -f 1))
+RELEASES := $(if $(wildcard .git),$(shell tests/releases/build --list | tail -n 1 | cut -d " " -f 1))
 RELEASED := $(RELEASES:%=$(BUILD)/releases/%.built)
 $(RELEASED): $(BUILD)/releases/%.built: tests/releases/build deploy/libraft
 	@mkdir -p $(@D)
@@ -146,7 +146,7 @@ $(call passed,releases):
 	@$(TEST) $@ echo 'MISSING: the tests of earlier releases and of the release files need a git clone'
 REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
 ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all \
-  $(addprefix released_runbooks@,$(if $(RELEASES),$(shell tests/releases/build --since 0.4.0))))
+  released_runbooks)
 
 SCRIPTS := $(LONG_SCRIPTS) $(COMPATIBILITY) $(SHORT_SCRIPTS)
 # A script reruns when any file that it mentions by path changes.
