@@ -26,7 +26,6 @@ class Link:
         self.seen = Counter()
         self.before = {}  # by a text in a request's body: a coroutine function to await once, before forwarding the request
         self.responses = {}  # by a text in a request's body: the response that replaces the node's
-        self.bodies = []
         self.connections = set()  # a task for each connection
         self.forgotten = set()
         self.uploads = set()  # the readers of the slow uploads, which block health checks
@@ -59,12 +58,12 @@ class Link:
     async def _respond(self, client, head, body):
         """Returns the response, or None to close the connection."""
         self.seen["health checks"] += head.startswith(b"GET /healthz")
+        self.seen["access tokens"] += b"Bearer " in head
         self.seen["long polls"] += b"wait_ms=" in head
         if head.startswith(b"GET /readyz") and self.fault == "far":
             await asyncio.sleep(FAR_SECONDS)
         if body:
             self.requests.append((self, asyncio.current_task()))
-            self.bodies.append(body)
         is_congested = not body and not all(upload.at_eof() for upload in self.uploads)
         if body and self.fault == "slow":
             self.uploads.add(client)
@@ -72,8 +71,6 @@ class Link:
             await asyncio.Future()
         if body and self.fault in REFUSALS:
             return REFUSALS[self.fault]
-        if self.fault == "lacks the route" and b" /v1/" in head:
-            return refusal(404, "urn:kathikon:not_found", "no such route")
         for text, response in self.responses.items():
             if text in body:
                 return response

@@ -2,7 +2,6 @@
 import asyncio
 import json
 import uuid
-from itertools import groupby
 
 from nodes import FACTOR, PATIENCE
 from producer_run import ProducerRun, expect
@@ -25,7 +24,6 @@ class ManagementRun(ProducerRun):
 
     async def call(self, name, arguments):
         self.links[0].seen.clear()
-        self.links[0].bodies.clear()
         self.producer.stdin.write(json.dumps({"call": name, "with": arguments}).encode() + b"\n")
         line = await asyncio.wait_for(self.producer.stdout.readline(), PATIENCE * FACTOR)
         return json.loads(line, object_pairs_hook=lambda pairs: {key.lower(): value for key, value in pairs})  # Go capitalizes keys.
@@ -62,11 +60,6 @@ class ManagementRun(ProducerRun):
     async def step_node_refuses(self, state):
         body = json.dumps({"done": 1, "refused": 1, "detail": "forbidden", "more": False})
         self.links[0].responses[f'"{state}"'.encode()] = answer(200, "application/json", body)
-
-    async def step_sent(self, want):
-        filters = [body["where"] for body in map(json.loads, self.links[0].bodies) if "where" in body]
-        got = " ".join(where.get("state", "states") for where, _ in groupby(filters))  # A client may repeat a request.
-        expect(got == want, f"the call sent {got!r} instead of {want!r}")
 
     async def step_report(self, verb, fields):
         [job] = (await self.clusters["ours"].call("POST", "/v1/jobs/claim", {"queues": [self.queue]}))["jobs"]

@@ -4,6 +4,7 @@ import contextlib
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "harness"))
@@ -14,6 +15,7 @@ ROOT, BUILD, FACTOR, ELECTION_MS, reserve_port = harness.ROOT, harness.BUILD, ha
 AT_ONCE = 12  # rows; they mostly wait
 PATIENCE = 40  # seconds, times FACTOR: a step that takes longer hangs
 LONG = 5 * FACTOR  # seconds: longer than a lease, and than a process needs to start
+held_level: ContextVar[int | None] = ContextVar("held_level", default=None)  # of every cluster; None is the newest level
 
 
 def environment(**more):
@@ -44,7 +46,13 @@ class Node:
 @contextlib.asynccontextmanager
 async def cluster(size, folder, **settings):
     """Starts a cluster without blocking the other rows, and yields its nodes with the leader first."""
+    if level := held_level.get():
+        settings["environment"] = {"KATHIKON_HOLD_LEVEL": level}
     with contextlib.ExitStack() as stack:
         servers = await asyncio.to_thread(stack.enter_context, harness.Cluster(size, folder, new_session=True, **settings))
         leader = await asyncio.to_thread(servers.leader)
-        yield [Node(server) for server in sorted(servers, key=lambda server: server is not leader)]
+        nodes = [Node(server) for server in sorted(servers, key=lambda server: server is not leader)]
+        status = await nodes[0].call("GET", "/v1/cluster")
+        if status["level"] != (wanted := level or status["level_known"]):
+            raise AssertionError(f"the cluster is at feature level {status['level']} instead of {wanted}")
+        yield nodes

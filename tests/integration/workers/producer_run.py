@@ -53,6 +53,11 @@ class ProducerRun:
         return ""
 
     async def start(self):
+        await self.listen()
+        self.producer = await self.spawn(self.command, **self.variables)
+
+    async def listen(self) -> None:
+        """Starts the links and the DNS server, and sets the variables that lead a producer to them."""
         port = self.cleanup.enter_context(reserve_port()).getsockname()[1]
         for link in self.links:
             await link.listen(port)
@@ -60,9 +65,8 @@ class ProducerRun:
         dns, _ = await asyncio.get_running_loop().create_datagram_endpoint(lambda: self.names, ("127.0.0.1", 0))
         self.cleanup.callback(dns.close)
         hosts = ["queue.test"] if self.row.get("named") else [link.host for link in self.links]
-        self.producer = await self.spawn(
-            self.command, KATHIKON_URL=",".join(f"http://{host}:{port}" for host in hosts), KATHIKON_TIMEOUT=f"{self.timeout}s",
-            DNS_PORT=dns.get_extra_info("sockname")[1], **self.settings())
+        self.variables = {"KATHIKON_URL": ",".join(f"http://{host}:{port}" for host in hosts), "KATHIKON_TIMEOUT": f"{self.timeout}s",
+                          "DNS_PORT": dns.get_extra_info("sockname")[1], **self.settings()}
 
     def settings(self):
         return {"KATHIKON_SPOOL": self.spool} if self.row.get("spool") else {}

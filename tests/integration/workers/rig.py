@@ -12,12 +12,13 @@ import time
 from pathlib import Path
 
 from management_run import ManagementRun
-from nodes import AT_ONCE, BUILD, HERE, ROOT, cluster, environment
+from nodes import AT_ONCE, BUILD, HERE, ROOT, cluster, environment, held_level
 from pool_run import ClustersRun, PoolRun
 from producer_run import ProducerRun
+from settings_run import SettingsRun
 from tester_run import TesterRun
 from token_run import TokenRun
-from worker_run import HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, Run
+from worker_run import HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, Run
 
 PRODUCERS = {path.stem: path for path in (HERE / "producers").iterdir() if path.suffix in HOW}
 TESTERS = {path.stem: path for path in (HERE / "testers").iterdir() if path.suffix in HOW}
@@ -67,6 +68,8 @@ async def judge(node, runtime, row, folder, gate):
         began = time.monotonic()
         if "token_file" in row:
             run = TokenRun(node, runtime, row, folder, producer_command(runtime, folder))
+        elif "settings" in row and "steps" in row:
+            run = SettingsRun(node, runtime, row, folder, producer_command(runtime, folder))
         elif "steps" in row:
             run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
         elif "helper" in row:
@@ -74,6 +77,8 @@ async def judge(node, runtime, row, folder, gate):
             run = TesterRun(runtime, row, folder, [*HOW[path.suffix], path if HOW[path.suffix] else folder / f"{runtime}-tester"])
         elif "pools" in row:
             run = (ClustersRun if "second" in row else PoolRun)(node, runtime, row, folder)
+        elif "adds" in row:
+            run = GrowingBatchRun(node, runtime, row, folder)
         else:
             run = (BacklogRun if "backlog" in row else FullRun if "full" in row else Run)(node, runtime, row, folder)
         try:
@@ -109,8 +114,10 @@ async def main():
     parser.add_argument("rows", nargs="*", metavar="ROW", help="the names of rows; all without one")
     parser.add_argument("--runtime", action="append", choices=list(RUNTIMES), help="only this one; may be repeated")
     parser.add_argument("--keep", action="store_true", help="keep the logs of all workers, and say where")
+    parser.add_argument("--level", type=int, help="hold the clusters at this feature level, and omit the tester rows, which start their own nodes")
     chosen = parser.parse_args()
-    rows = chosen_rows(chosen.rows)
+    held_level.set(chosen.level)
+    rows = [row for row in chosen_rows(chosen.rows) if not (chosen.level and "helper" in row)]
     folder = Path(tempfile.mkdtemp(prefix="kathikon-workers-"))
     for name in chosen.runtime or RUNTIMES:
         if compiles := {".c": compile_c, ".ex": compile_elixir, ".go": compile_go}.get(RUNTIMES[name].suffix):

@@ -8,11 +8,14 @@ from producer_run import ProducerRun, expect
 
 class TokenRun(ProducerRun):
     async def start(self):
+        await self.add_user()
+        await super().start()
+
+    async def add_user(self) -> None:
         self.node = self.links[0].node = await self.cluster("users")
         self.token_file = self.folder / "token"
         await self.node.call("PUT", "/v1/users/app", {"rights": ["enqueue:*"]})
         await self.step_replace_the_token()
-        await super().start()
 
     def settings(self):
         return {"KATHIKON_TOKEN_FILE": self.token_file}

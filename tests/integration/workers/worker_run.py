@@ -27,6 +27,8 @@ CONCURRENCY = 2  # of a worker, unless its row sets another
 LEASE = 4 * FACTOR  # seconds
 HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
 YEAR_MS = 365 * 24 * HOUR * 1000
+BULK_JOBS = 1000  # in one request
+OTHER_ENTRIES_MAX = 30  # log entries for a worker's session, claims, heartbeats and resent requests, and for the leader's ticks
 RUNTIMES = {path.stem: path for path in sorted((HERE / "runtimes").iterdir()) if path.suffix in HOW}
 
 
@@ -407,6 +409,34 @@ class BacklogRun(Run):
         if "kill leader" not in self.row.get("then", []):
             return await super().play()
         async with cluster(3, self.folder, election_timeout=ELECTION_MS) as [self.first_leader, self.node, _]:
+            return await super().play()
+
+
+class GrowingBatchRun(Run):
+    """A row whose job adds members to its own batch. It has a separate node, so that its log entries can be counted."""
+
+    first_index = 0
+
+    async def log_index(self) -> int:
+        return (await self.node.call("GET", "/v1/cluster"))["applied_index"]
+
+    async def prepare(self) -> None:
+        await super().prepare()
+        self.first_index = await self.log_index()
+
+    async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
+        added, entries = self.row["adds"], await self.log_index() - self.first_index
+        requests = math.ceil(added / BULK_JOBS)
+        if len(proxy.enqueues) != requests or entries > requests + 1 + OTHER_ENTRIES_MAX:  # One entry completes the job.
+            return f"{added} members took {len(proxy.enqueues)} requests and {entries} log entries"
+        batch = await self.node.call("GET", f"/v1/batches/{self.batch['batch']}")
+        waiting = (await self.node.call("GET", f"/v1/queues/{self.queue}-2"))["counts"]["available"]
+        if (batch["members"], batch["completed"], waiting) != (added + 1, 1, added):
+            return f"{waiting} jobs are waiting, and the batch is {batch}"
+        return await super().fault_of_rest(proxy, worker)
+
+    async def play(self) -> str:
+        async with cluster(1, self.folder) as [self.node]:
             return await super().play()
 
 

@@ -70,6 +70,7 @@ def fork_in_c
 end
 
 $stdout.sync = true
+Kathikon.client # An invalid setting raises here, where no command rescues the error.
 $stdin.each_line do |line|
   command = JSON.parse(line, symbolize_names: true)
   next puts(JSON.generate(manage(**command))) if command[:call]
