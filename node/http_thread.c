@@ -236,11 +236,9 @@ uint16_t http_thread_port(const struct http_thread *http)
 void http_thread_publish(struct http_thread *http, uint64_t cluster_id,
                          const struct replica *replica)
 {
-    const struct fsm *fsm = replica_state(replica);
     sqs_set_clock_error(http->sqs, replica_clock_error_ms(replica));
     atomic_store_explicit(&http->node.cluster_id, cluster_id, memory_order_relaxed);
     atomic_store_explicit(&http->node.alive_ms, os_now_ms(), memory_order_relaxed);
-    if (fsm != NULL) atomic_store_explicit(&http->node.level, fsm_level(fsm), memory_order_relaxed);
 }
 
 void http_thread_reload(struct http_thread *http)

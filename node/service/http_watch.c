@@ -21,7 +21,7 @@ static const struct {
                                   "access tokens, and look for rejected logins"},
     [HTTP_LIMIT_POOLED_SESSIONS] = {"pooled_sessions",
                                     "rejects SQS receives and claims without a session. "
-                                    "Add nodes, or run kathikon cluster upgrade"},
+                                    "Add nodes"},
 };
 
 void http_watch_run(struct http_watch *watch, struct log *log, uint64_t mono_ms)

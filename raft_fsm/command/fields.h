@@ -135,7 +135,7 @@ SLICE_FIELD(32)
 void put_field_group_filter(struct buffer *to, const struct slice *field);
 #define get_field_group_filter(from, field) (void)(field)
 
-/* The flags of QUERY_FIND share a u8. Release 0.4.0 rejects `deep` with KTH_ERR_FORMAT. */
+/* The flags of QUERY_FIND share a u8. */
 static inline void put_field_find_flags(struct buffer *to, const struct query_search *field)
 {
     buffer_put_u8(to, (uint8_t)((field->newest ? 1 : 0) | (field->deep ? 2 : 0)));

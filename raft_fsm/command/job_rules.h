@@ -1,6 +1,6 @@
 /* job_rules.h - The job options that restrict when a job may start: its group and its expiry.
  *
- * Both options require feature level 4 and are part of the job's content. job_options.h describes
+ * Both options are part of the job's content. job_options.h describes
  * the block that holds them. All functions are thread-safe and do no I/O. */
 #ifndef KTH_RAFT_FSM_COMMAND_JOB_RULES_H
 #define KTH_RAFT_FSM_COMMAND_JOB_RULES_H

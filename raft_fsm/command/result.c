@@ -217,23 +217,6 @@ RESULT_CODEC(queue_facts, queue_settings_error(&it->queue.settings) == NULL &&
 RESULT_CODEC(purge_result, it->more <= 1)
 RESULT_CODEC(dead_result, true)
 RESULT_CODEC(stats_result, true)
-ROW_CODEC(session_row, true)
-
-void worker_row_encode(struct buffer *to, const struct session_row *row)
-{
-    session_row_encode(to, row);
-    buffer_put_u8(to, row->wish);
-}
-
-bool worker_row_next(struct reader *body, struct session_row *row_out)
-{
-    struct session_row row;
-    if (!session_row_next(body, &row)) return false;
-    row.wish = read_u8(body);
-    if (body->failed || row.wish > SESSION_WISH_STOP) return false;
-    *row_out = row;
-    return true;
-}
-
+ROW_CODEC(session_row, it->wish <= SESSION_WISH_STOP)
 ROW_CODEC(member_row, it->role <= MEMBER_STANDBY && it->is_leader <= 1 && it->is_self <= 1 &&
                           it->connected <= 1)

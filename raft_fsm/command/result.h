@@ -135,7 +135,7 @@ bool held_lease_next(struct reader *from, struct held_lease *row_out);
  * is a u32 size followed by a job record without args. The cursor is a slice16 that is empty on the
  * last page.
  *
- * QUERY_QUEUES and QUERY_SESSIONS return a u16 count, a queue_row or session_row for each item, and
+ * QUERY_QUEUES and QUERY_WORKERS return a u16 count, a queue_row or session_row for each item, and
  * a slice16 cursor. */
 struct queue_row {
     struct slice name;
@@ -211,20 +211,14 @@ struct session_row {
     uint32_t ttl_ms;
     uint32_t leases;
     uint64_t opened_at_ms;
-    /* The pending request to quiet or stop the worker (enum session_wish). Only QUERY_WORKERS sets
-     * this field. */
-    uint8_t wish;
+    uint8_t wish; /* The pending request to quiet or stop the worker (enum session_wish). */
 };
 #define FIELDS_session_row(F)                                                                     \
     F(id, id), F(u64, number), F(u32, pid), F(u32, ttl_ms), F(u32, leases), F(u64, opened_at_ms), \
-        F(slice16, name), F(slice16, host)
+        F(slice16, name), F(slice16, host), F(u8, wish)
 
-/* QUERY_SESSIONS returns session rows. QUERY_WORKERS returns worker rows, which are session rows
- * followed by the u8 `wish`. */
 void session_row_encode(struct buffer *to, const struct session_row *it);
 bool session_row_next(struct reader *from, struct session_row *row_out);
-void worker_row_encode(struct buffer *to, const struct session_row *row);
-bool worker_row_next(struct reader *body, struct session_row *row_out);
 
 struct stats_result {
     uint64_t counts[KTH_JOB_STATE_COUNT];

@@ -294,7 +294,7 @@ void view_queue_facts(const struct fsm *fsm, const struct query_queue_facts *que
     result_end(out, begin);
 }
 
-static void put_session(const struct fsm *fsm, uint16_t type, uint32_t slot, struct buffer *out)
+static void put_session(const struct fsm *fsm, uint32_t slot, struct buffer *out)
 {
     fsm_step(fsm, 1);
     const struct session *session = session_at(&fsm->sessions, slot);
@@ -309,11 +309,7 @@ static void put_session(const struct fsm *fsm, uint16_t type, uint32_t slot, str
         .opened_at_ms = session->opened_ms,
         .wish = session->wish,
     };
-    if (type == QUERY_WORKERS) {
-        worker_row_encode(out, &row);
-    } else {
-        session_row_encode(out, &row);
-    }
+    session_row_encode(out, &row);
 }
 
 /* Returns the first session after session @number, or SLOT_NONE. @hint is the likely slot of
@@ -336,23 +332,23 @@ static uint32_t session_after(const struct fsm *fsm, uint64_t number, uint32_t h
     return slot;
 }
 
-/* Writes the result of QUERY_SESSIONS or QUERY_WORKERS, which differ only in their row format. */
-static void list_sessions(const struct fsm *fsm, uint16_t type, const struct query_page *query,
-                          struct buffer *out)
+void view_workers(const struct fsm *fsm, const struct query_page *query,
+                  const struct fsm_visibility *visible, struct buffer *out)
 {
+    (void)visible; /* Workers do not belong to a queue. */
     uint64_t number = 0;
     uint32_t hint = SLOT_NONE;
     if (query->cursor.size != 0) {
         if (query->cursor.size != SESSION_CURSOR_BYTES) {
             result_encode_status(
-                out, type, KTH_ERR_INVALID,
+                out, QUERY_WORKERS, KTH_ERR_INVALID,
                 "invalid cursor: use the cursor from the previous page of this query");
             return;
         }
         number = get_u64(query->cursor.data);
         hint = get_u32(query->cursor.data + 8);
     }
-    size_t begin = result_begin(out, type);
+    size_t begin = result_begin(out, QUERY_WORKERS);
     size_t count_at = out->size;
     buffer_put_u16(out, 0);
     uint32_t count = 0;
@@ -365,7 +361,7 @@ static void list_sessions(const struct fsm *fsm, uint16_t type, const struct que
             cursor_size = sizeof(cursor);
             break;
         }
-        put_session(fsm, type, slot, out);
+        put_session(fsm, slot, out);
         put_u64(cursor, session_at(&fsm->sessions, slot)->number);
         put_u32(cursor + 8, slot);
         count++;
@@ -373,18 +369,4 @@ static void list_sessions(const struct fsm *fsm, uint16_t type, const struct que
     buffer_put_slice16(out, slice_of(cursor, cursor_size));
     if (!out->failed) put_u16(out->data + count_at, (uint16_t)count);
     result_end(out, begin);
-}
-
-void view_sessions(const struct fsm *fsm, const struct query_page *query,
-                   const struct fsm_visibility *visible, struct buffer *out)
-{
-    (void)visible; /* Workers do not belong to a queue. */
-    list_sessions(fsm, QUERY_SESSIONS, query, out);
-}
-
-void view_workers(const struct fsm *fsm, const struct query_page *query,
-                  const struct fsm_visibility *visible, struct buffer *out)
-{
-    (void)visible;
-    list_sessions(fsm, QUERY_WORKERS, query, out);
 }

@@ -126,7 +126,6 @@ void api_request_free(struct api_request *request)
     /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): a freed request has left the list */
     struct api *api = request->api;
     if (request->exchange == NULL) api->detached_count--;
-    wait_slot_release(request);
     ring_remove(&request->link);
     node_conn_cancel(&request->upstream);
     if (request->free_state != NULL) request->free_state(request->handler_state);

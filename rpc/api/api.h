@@ -15,7 +15,6 @@ struct api_protocol;
 /* What the node publishes at the end of each iteration of its event loop. */
 struct api_node_state {
     _Atomic uint64_t cluster_id; /* 0 if the node is not in a cluster yet. */
-    _Atomic uint64_t level;      /* The cluster's feature level, as far as the node knows. */
     _Atomic uint64_t alive_ms;   /* The time of the iteration, on the os_now_ms() clock. */
 };
 

@@ -19,8 +19,6 @@ struct api {
     struct ring requests;    /* All open requests. */
     uint32_t detached_count; /* The open requests that have outlived their client. */
     struct buffer unpacked;  /* The storage for api_request.unpacked. */
-    uint32_t pooled_claims;  /* The open requests that claim with a pooled session. */
-    uint32_t pooled_waits;   /* How many of those requests have a wait slot. */
     uint64_t cluster_id;     /* The id that cluster_text shows. */
     char cluster_text[17];
     bool stopping;

@@ -158,12 +158,9 @@ static void on_certificate_user(struct api_request *request)
 {
     char name[TLS_USER_SIZE];
     const struct call *call = &request->upstream.call;
-    /* A cluster that runs release 0.1.0 has no users. */
-    bool has_no_users = status_is_unsupported(call->status);
     struct user_row row;
-    bool user_exists = call->status == KTH_OK && exchange_client_user(request->exchange, name) &&
+    bool user_exists = exchange_client_user(request->exchange, name) &&
                        user_find(call->body, slice_text(name), &row);
-    if (!has_no_users && api_reject_if_call_failed(request)) return;
     api_client_unref(request->api_client);
     request->api_client = NULL;
     if (user_exists) {
@@ -178,7 +175,6 @@ static void find_certificate_user(struct api_request *request)
     char name[TLS_USER_SIZE];
     bool is_stale = request->stale;
     (void)exchange_client_user(request->exchange, name);
-    request->handles_errors = true;
     request->stale = true; /* Look up the user in this node's local state, without the leader. */
     user_encode_find(slice_text(name), api_command(request));
     api_call(request, on_certificate_user);

@@ -29,8 +29,6 @@
 
 #define API_TOO_MANY_WAITING "too many requests are waiting on this node; retry later"
 #define API_MEMORY_FULL      "this node has reached its memory limit for HTTP responses; retry later"
-#define API_LEADER_BEFORE_0_5 \
-    "this request needs release 0.5 or later on the leader; upgrade all nodes"
 
 struct api;
 struct route;
@@ -70,7 +68,6 @@ struct api_request {
     void (*encode)(struct api_request *request, uint32_t wait_ms, struct buffer *to);
     uint64_t wait_until_ms;
     enum { SLOT_UNNEEDED, SLOT_HELD, SLOT_DENIED } slot; /* See wait_slot.h. */
-    bool is_pooled_claim;                                /* Counts in api->pooled_claims. */
     bool handles_errors; /* If set, api_call() calls its continuation after an error too. */
 
     /* Called when the port starts closing, so that a waiting request can respond now. May be

@@ -11,15 +11,8 @@
 /* Reserves a slot until the request ends. Returns false if the request must run without waiting. */
 bool wait_slot_reserve(struct api_request *request);
 
-/* Admits a claim that needs a pooled session, and tries to reserve a slot if the claim @waits.
- * Returns false if the claim must be rejected. */
-bool wait_slot_admit_pooled(struct api_request *request, bool waits);
-
 /* Call this for a result that the request would have waited to improve on, such as no jobs. Rejects
  * the request and returns true if it was denied a slot. */
 bool wait_slot_reject_if_denied(struct api_request *request);
-
-/* Stops counting a request that has ended. */
-void wait_slot_release(const struct api_request *request);
 
 #endif

@@ -46,12 +46,10 @@ struct call {
     bool any_node;    /* The call does not need the leader. */
     bool stale;       /* The node responds from its local state. Implies any_node. */
     bool keeps_order; /* See is_shared in call_engine.h. */
-    /* Send the command in the newest version that the cluster supports, so that the result has
-     * details such as the stored ids of an enqueue or the group of a job. For an older cluster, the
-     * engine lowers the version as far as command_lower_version() allows, which may drop traces. */
+    /* Send the command in the version whose result has details such as the stored ids of an enqueue
+     * or the group of a job. */
     bool wants_details;
-    /* The caller recognizes jobs whose contents are hidden; see command/queries/operate.h. The engine
-     * clears this field if the cluster is too old to hide any. */
+    /* The caller recognizes jobs whose contents are hidden; see command/queries/operate.h. */
     bool accepts_hidden;
     /* Send only to nodes of this cluster. If 0, the engine's pinned_id applies. */
     uint64_t cluster_id;

@@ -111,14 +111,11 @@ static uint32_t reply_ms_of(const struct call *call, uint64_t now_ms)
 }
 
 /* Prepares the command of @call for this attempt. Returns false if memory runs out. */
-static bool encode_again(const struct call_engine *calls, struct call *call, uint64_t now_ms)
+static bool encode_again(struct call *call, uint64_t now_ms)
 {
     if (call->prepare != NULL && !call->prepare(call, now_ms)) return false;
-    if (call->accepts_hidden) (void)query_accept_hidden(&call->command, true);
-    if (!call->wants_details) return true;
-    bool is_older = now_ms < calls->version_until_ms;
-    command_raise_version(&call->command, is_older ? calls->version_max : COMMAND_VERSION_LEVEL_4);
-    if (is_older) (void)command_lower_version(&call->command, calls->version_max);
+    if (call->accepts_hidden) query_accept_hidden(&call->command);
+    if (call->wants_details) command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);
     return true;
 }
 
@@ -127,7 +124,7 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
 {
     bool first = calls->open.sent.count == 0;
     bool waits = protocol_pending(&calls->dial.protocol).size > 0;
-    if (!encode_again(calls, call, now_ms) || !open_calls_send(&calls->open, call)) {
+    if (!encode_again(call, now_ms) || !open_calls_send(&calls->open, call)) {
         fail_memory(calls, call);
         return true;
     }
@@ -295,8 +292,7 @@ static uint32_t connect_timeout_for_next(const struct call_engine *calls, uint64
 /* Starts connecting to the next node. Returns false on immediate failure. */
 static bool connect_next(struct call_engine *calls, uint64_t now_ms)
 {
-    /* If an older node rejected the initial ping, reconnect to the same node without it. */
-    if (!calls->dial.skip_ping) calls->node = endpoints_take(&calls->endpoints);
+    calls->node = endpoints_take(&calls->endpoints);
     const struct endpoint *endpoint = &calls->endpoints.nodes[calls->node];
     /* When thousands of clients connect at once, as after a failover, handshakes are slow.
      * Reconnecting would add to the load, so the timeout doubles instead. */

@@ -60,15 +60,10 @@ struct call_engine {
     bool fresh;                  /* A call was submitted since the last step. */
     /* Send call->from with every call, not only with commands that go into the audit log. */
     bool always_send_from;
-    /* The calls come from unrelated clients, so only those with `keeps_order` need to stay in order.
-     * Nodes before 0.7 reject the others. */
+    /* The calls come from unrelated clients, so only those with `keeps_order` need to stay in order. */
     bool is_shared;
     bool draining; /* The connection is draining and takes no new calls. */
     uint64_t drain_until_ms;
-    /* Until this time, calls with `wants_details` are sent in at most version_max, because the
-     * cluster rejected a later version. */
-    uint64_t version_until_ms;
-    uint8_t version_max;
     uint32_t upload_ms;  /* How long an advancing upload has delayed the pong, up to a limit. */
     uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
     /* The node has responded to no call since this time. 0: no calls are in flight. */

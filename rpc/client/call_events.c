@@ -8,7 +8,6 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/cluster_id.h"
 #include "raft_fsm/command/command.h"
-#include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
@@ -18,46 +17,14 @@
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
 #define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
 #define LATE_MS       900u /* Switch nodes after this long without a response to any call. */
-/* How long to use an older command version. The feature level may have been raised by then. */
-#define OLD_VERSION_MS 10000u
 
 /* ---- Finishing calls ---- */
-
-/* Gives @call the version below the one that the cluster rejected, and remembers that
- * version for later calls. Returns false if the call has no older form. */
-static bool fall_back(struct call_engine *calls, struct call *call, enum kth_status status)
-{
-    if (status == KTH_ERR_FORMAT) {
-        if (!call->accepts_hidden || !query_accept_hidden(&call->command, false)) return false;
-        call->accepts_hidden = false;
-        return true;
-    }
-    if (command_lower_to_level_4(&call->command)) {
-        call->type = command_type_peek(buffer_slice(&call->command));
-        return true;
-    }
-    if (!call->wants_details) return false;
-    uint8_t version = (uint8_t)(command_jobs_version(buffer_slice(&call->command)) - 1);
-    if (!command_lower_version(&call->command, version)) return false;
-    uint64_t now_ms = os_now_ms();
-    if (now_ms >= calls->version_until_ms || version < calls->version_max) {
-        calls->version_max = version;
-        calls->version_until_ms = now_ms + OLD_VERSION_MS;
-    }
-    return true;
-}
 
 void call_engine_finish(struct call_engine *calls, struct call *call, enum kth_status status)
 {
     KTH_ASSERT(call->state != CALL_OVER);
     if (call_carries_list(call)) {
         call_sequence_end_list(&calls->open, call, status, &calls->over);
-        return;
-    }
-    if (status_is_unsupported(status) && call->state == CALL_SENT &&
-        fall_back(calls, call, status)) {
-        call->message[0] = '\0';
-        open_calls_return(&calls->open, call, 0);
         return;
     }
     if (call_is_open(call)) open_calls_remove(&calls->open, call);
@@ -137,10 +104,7 @@ void call_engine_disconnect(struct call_engine *calls, uint64_t now_ms, bool fai
     calls->ping_at_ms = calls->upload_ms = 0;
     calls->unanswered_since_ms = 0;
     calls->resume_at_ms = now_ms;
-    if (failed) {
-        calls->dial.skip_ping = false;
-        calls->resume_at_ms = now_ms + endpoints_pause_ms(&calls->endpoints);
-    }
+    if (failed) calls->resume_at_ms += endpoints_pause_ms(&calls->endpoints);
 }
 
 void call_engine_connection_lost(struct call_engine *calls, uint64_t now_ms, const char *why)
@@ -513,11 +477,6 @@ static void handle_event(struct call_engine *calls, const struct protocol_event 
         }
         break;
     case PROTOCOL_ERROR:
-        if (calls->dial.protocol.held && event->error.status == KTH_ERR_FORMAT) {
-            call_engine_disconnect(calls, now_ms, false);
-            calls->dial.skip_ping = true;
-            break;
-        }
         if (event->request_id == 0) {
             on_connection_error(calls, &event->error, now_ms);
             break;

@@ -2,8 +2,8 @@
  * detect a split brain.
  *
  * After a forced recovery, the old nodes keep serving until they make contact with the new cluster.
- * Nodes of release 0.2.0 never stop serving. A client that lists all nodes can tell the two
- * clusters apart by the cluster id in each node's welcome frame. */
+ * A client that lists all nodes can tell the two clusters apart by the cluster id in each node's
+ * welcome frame. */
 #ifndef KTH_RPC_CLIENT_CLUSTER_SURVEY_H
 #define KTH_RPC_CLIENT_CLUSTER_SURVEY_H
 

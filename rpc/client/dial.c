@@ -254,12 +254,11 @@ static bool queue_hello(struct dial *dial, const char *name)
     }
     /* Without TLS, others can read the traffic of a TCP connection. */
     bool is_open = dial->tls == NULL && dial->open_fd == NULL;
-    if (is_open && token.size > 0 && !dial->skip_ping) {
+    if (is_open && token.size > 0) {
         protocol_hello_held(&dial->protocol, dial->program, name, token_slice(&token));
     } else {
         protocol_hello(&dial->protocol, dial->program, name, token_slice(&token));
     }
-    dial->skip_ping = false;
     token_wipe(&token);
     return true;
 }

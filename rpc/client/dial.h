@@ -51,7 +51,6 @@ struct dial {
     bool hello_was_stuck;     /* At that timeout, the hello was still in flight. */
     bool was_welcomed;        /* This or an earlier connection completed its handshake. */
     bool misconfigured; /* The connection failed because of the TLS settings or the access token. */
-    bool skip_ping;     /* The node runs an older release that rejected the initial ping. */
     char why[DIAL_WHY_SIZE]; /* Why the connection failed. */
     struct tls_socket *secure;
     struct protocol protocol;

@@ -64,9 +64,7 @@ void protocol_hello(struct protocol *protocol, const char *program, const char *
                     struct slice token);
 
 /* Like protocol_hello(), but sends a ping first and holds the hello until the pong arrives. This
- * avoids sending a plaintext token to a port that speaks TLS or another protocol. Nodes before
- * release 0.3 reject the ping with KTH_ERR_FORMAT while protocol->held is set. The engine then
- * reconnects without the ping. */
+ * avoids sending a plaintext token to a port that speaks TLS or another protocol. */
 void protocol_hello_held(struct protocol *protocol, const char *program, const char *name,
                          struct slice token);
 

@@ -2,7 +2,7 @@
  *
  * Besides the job's readable keys, the JSON has two more. `cluster` is the id of the source, and
  * `record` is the job's export record (job_export.h) without args and result, in base64. New job
- * state travels in that record, so it needs no code here. Earlier releases ignore both keys. */
+ * state travels in that record, so it needs no code here. */
 #ifndef KTH_RPC_JSON_JOB_DUMP_H
 #define KTH_RPC_JSON_JOB_DUMP_H
 

@@ -21,8 +21,7 @@ static void write_dump_payload(struct json_out *out, const char *name, struct sl
 /* Writes a payload for a line of a spool file. An earlier attempt to enqueue the job may have
  * reached the cluster, and the retry must have exactly the same bytes. The payload is therefore
  * written as text or base64, never as verbatim JSON. Text with control characters uses base64,
- * because escaping would enlarge it. `meta` always uses base64, because the relay of release 0.3.0
- * does not know meta_text. */
+ * because escaping would enlarge it. `meta` always uses base64. */
 static void write_line_payload(struct json_out *out, const char *name, struct slice bytes)
 {
     char key[32];

@@ -142,7 +142,9 @@ void schedule_import_encode(const struct command_schedule_set *set, struct slice
         whole.job = buffer_slice(&job);
         command_encode_schedule_set(command, &whole);
         if (job.failed) command->failed = true;
-        if (!slice_equal(whole.job, set->job)) command_encode_schedule_set(fallback, set);
+        if (fallback != NULL && !slice_equal(whole.job, set->job)) {
+            command_encode_schedule_set(fallback, set);
+        }
     }
     buffer_release(&job);
     buffer_release(&recorded);
@@ -191,8 +193,7 @@ static void read_schedule(struct slice object, struct buffer *texts, struct sche
     if (fields.fault.status == KTH_OK) read_job(object, &fields, &job);
     set.job = buffer_slice(&job);
     if (fields.fault.status == KTH_OK) {
-        schedule_import_encode(&set, fields.values[RECORD], &import->set, &import->fallback,
-                               &fields.fault);
+        schedule_import_encode(&set, fields.values[RECORD], &import->set, NULL, &fields.fault);
     }
     buffer_release(&job);
     *error_out = fields.fault;
@@ -204,14 +205,12 @@ bool schedule_import_read(struct slice object, struct schedule_import *import_ou
     struct buffer texts;
     *error_out = (struct field_error){.status = KTH_OK};
     buffer_init(&import_out->set, KTH_COMMAND_BYTES_MAX);
-    buffer_init(&import_out->fallback, KTH_COMMAND_BYTES_MAX);
     buffer_init(&import_out->pause, KTH_COMMAND_BYTES_MAX);
     buffer_init(&texts, object.size + 1);
     if (buffer_reserve(&texts, object.size + 1)) {
         read_schedule(object, &texts, import_out, error_out);
     }
-    if (texts.failed || import_out->set.failed || import_out->fallback.failed ||
-        import_out->pause.failed) {
+    if (texts.failed || import_out->set.failed || import_out->pause.failed) {
         field_error_set(error_out, KTH_ERR_NOMEM, NULL, "out of memory while reading the schedule");
     }
     buffer_release(&texts);
@@ -221,6 +220,5 @@ bool schedule_import_read(struct slice object, struct schedule_import *import_ou
 void schedule_import_release(struct schedule_import *import)
 {
     buffer_release(&import->set);
-    buffer_release(&import->fallback);
     buffer_release(&import->pause);
 }

@@ -33,10 +33,7 @@ void schedule_dump_add_record(struct json_out *out, struct slice job);
 
 /* The commands that load a schedule. */
 struct schedule_import {
-    struct buffer set; /* The SCHEDULE_SET. */
-    /* The same command without the options that only the record has, for a cluster that does not
-     * support them. Empty if there are no such options. */
-    struct buffer fallback;
+    struct buffer set;   /* The SCHEDULE_SET. */
     struct buffer pause; /* The SCHEDULE_PAUSE to send afterwards. Empty if there is none. */
 };
 
@@ -47,8 +44,8 @@ bool schedule_import_read(struct slice object, struct schedule_import *import_ou
 void schedule_import_release(struct schedule_import *import);
 
 /* Appends @set to @command, with the options that only the JSON value @record has. If there are
- * any, also appends @set unchanged to @fallback. An absent @record has size 0. Sets @error instead
- * if the record is invalid. */
+ * any, also appends @set unchanged to @fallback, which may be NULL. An absent @record has size 0.
+ * Sets @error instead if the record is invalid. */
 void schedule_import_encode(const struct command_schedule_set *set, struct slice record,
                             struct buffer *command, struct buffer *fallback,
                             struct field_error *error);

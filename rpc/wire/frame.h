@@ -44,8 +44,7 @@ enum frame_type {
 #define FRAME_FLAG_STALE     2u /* Serve this query immediately from the node's local state. */
 #define FRAME_FLAG_UNORDERED 4u /* This request and the others may overtake each other. */
 
-#define FRAME_UNORDERED_LEVEL 7u    /* From this feature level on, every node accepts that flag. */
-#define FRAME_LARGE_BYTES     4096u /* An overloaded node holds back commands of this size or more. */
+#define FRAME_LARGE_BYTES 4096u /* An overloaded node holds back commands of this size or more. */
 
 struct frame {
     uint64_t request_id;

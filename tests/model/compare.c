@@ -501,7 +501,7 @@ static bool same_sessions(const struct fsm *fsm, const struct model *model, stru
             while (at < model->session_count && !model->sessions[at].open) {
                 at++;
             }
-            same = at < model->session_count && worker_row_next(&body, &row) &&
+            same = at < model->session_count && session_row_next(&body, &row) &&
                    same_session_row(model, &model->sessions[at], &row);
         }
         struct slice next = read_slice16(&body);

@@ -420,7 +420,7 @@ static void put_retry(struct world *world, struct words *words)
     if (words_take_flag(words, "keep")) retry.flags = RETRY_KEEP_ATTEMPTS;
     retry.id = world_name(world, words_next(words, "the job"))->id;
     command_encode_retry(&world->commands, &retry);
-    if (words_take_flag(words, "strict")) (void)command_set_strict(&world->commands, true);
+    if (words_take_flag(words, "strict")) command_set_strict(&world->commands, true);
 }
 
 /* rerun JOB NEW */

@@ -200,14 +200,10 @@ static void on_frame(struct fake_server *server, struct fake_connection *connect
     } else if (frame->type == FRAME_CANCEL) {
         server->cancel_count++;
     } else if (frame->type == FRAME_PING && !connection->welcomed) {
-        const struct wire_error error = {.status = KTH_ERR_FORMAT};
         struct frame pong = *frame;
         pong.type = FRAME_PONG;
         if (server->welcome_raw != NULL) {
             welcome(server, connection);
-        } else if (server->wants_hello) {
-            send_error(connection->fd, FRAME_ERROR, 0, &error);
-            hang_up(connection);
         } else {
             send_frame(connection->fd, &pong);
         }

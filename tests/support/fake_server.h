@@ -66,7 +66,6 @@ struct fake_server {
     uint16_t version;           /* of the welcome; 0: WIRE_VERSION */
     uint32_t in_flight_max;
     bool silent_hello;                /* never says welcome */
-    bool wants_hello;                 /* refuses a ping before it, as nodes before 0.3 do */
     uint32_t hello_ms;                /* what a welcome costs its thread */
     const struct buffer *welcome_raw; /* bytes instead of a welcome; then it closes */
     const struct wire_error *refusal; /* instead of a welcome; then it closes */

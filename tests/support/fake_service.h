@@ -20,7 +20,6 @@ struct fake_service {
     struct service service;
     uint64_t node_id;
     uint64_t cluster_id;
-    uint64_t level;
     uint64_t leader_id;          /* 0: not known */
     char leader_address[256];    /* "": not known */
     enum kth_status take_status; /* what submit() and query() return; KTH_OK: kept */

@@ -159,12 +159,10 @@ static int stats_run(struct cli *cli)
     if (!cli_begin(cli)) return CLI_USAGE;
     kth_client_set_stale(cli->client, cli_given(cli, "stale"));
     enum kth_status status = kth_stats(cli->client, &stats);
-    if (status == KTH_OK && feature_at(stats.level, FEATURE_PAYLOADS)) {
-        status = node_report_payloads(cli->client, &payloads);
-    }
+    if (status == KTH_OK) status = node_report_payloads(cli->client, &payloads);
     if (status != KTH_OK) return cli_failed(cli, "stats", status);
     struct usage_result report;
-    /* A stale read adds no log entry, and works under a leader of an older release. */
+    /* A stale read adds no log entry. */
     kth_client_set_stale(cli->client, true);
     status = node_report_usage(cli->client, &report);
     const struct usage_result *usage = status == KTH_OK ? &report : NULL;

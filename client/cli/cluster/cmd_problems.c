@@ -202,7 +202,7 @@ static enum kth_status causes_report(struct kth_client *client, const struct bac
         if (!reader_done(&page)) status = client_fail_format(client, "a list request");
     } while (status == KTH_OK && query.cursor.size > 0);
     call_release(&call);
-    return backlog == NULL && status_is_unsupported(status) ? KTH_OK : status;
+    return status;
 }
 
 static enum kth_status queues_report(const struct cli *cli)

@@ -19,8 +19,8 @@
 /* Minimum request timeout, so that the last poll has time to find out why a node is not ready. */
 #define REQUEST_MS_MIN 500u
 #define MESSAGE_MS     3000u /* Shortest delay before each progress message. */
-/* How long a node may be missing from the member list. A leader up to release 0.4.0 briefly
- * removes a node that it replaces. */
+/* How long a node may be missing from the member list. The list comes from the connected node,
+ * which may not have received the latest change yet. */
 #define GONE_MS 10000u
 /* A node that needs this long to reach a log index has not caught up, because the log has grown in
  * the meantime. */

@@ -94,10 +94,6 @@ static int tasks_run(struct cli *cli)
         if (cli->json) output_open();
         bool good = cli->json ? tasks_json(output_writer(), call.body) : print_tasks(call.body);
         if (!good) status = client_fail_format(cli->client, "a list request");
-    } else if (status_is_unsupported(status)) {
-        status = client_fail(cli->client, status,
-                             "the node's release does not record tasks; upgrade the node, or "
-                             "choose an upgraded node with --nodes");
     }
     call_release(&call);
     if (status != KTH_OK) return cli_failed(cli, "tasks", status);

@@ -228,7 +228,7 @@ int overview_fetch(const struct cli *cli, struct overview *overview_out)
         node_report_usage(overview.client, &overview.usage_storage) == KTH_OK) {
         overview.usage = &overview_out->usage_storage;
     }
-    if (feature_at(overview.level, FEATURE_LOST_MEMBERS)) {
+    if (overview.level != 0) {
         overview.lost_count = node_report_lost(overview.client, overview.lost);
     }
     (void)leader_check(overview.list);

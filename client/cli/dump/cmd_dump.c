@@ -40,8 +40,7 @@ static enum kth_status queue_put(void *context, const struct kth_queue *queue)
     kth_queue_info_free(info);
     struct kth_queue_note pause = {.since_at_ms = 0};
     if (settings.paused != 0) status = kth_queue_paused(dump->cli->client, queue->name, &pause);
-    /* Releases before 0.3.0 record no reasons, and reject the query. */
-    if (status != KTH_OK && status != KTH_ERR_FORMAT) return ignore_not_found(status);
+    if (status != KTH_OK) return ignore_not_found(status);
     struct call call;
     struct queue_attributes attributes;
     status = queue_attributes_get(dump->cli->client, queue->name, &call, &attributes);
@@ -62,12 +61,6 @@ static enum kth_status schedule_fetch(struct kth_client *client, struct slice na
 {
     client_query(client, call);
     command_encode_query_whole_schedule(&call->command, name);
-    enum kth_status status = client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
-    if (!status_is_unsupported(status)) return status;
-    /* Releases before 0.4.0 do not reveal the namespace of the job's unique key. */
-    call_release(call);
-    client_query(client, call);
-    command_encode_schedule_name(&call->command, QUERY_SCHEDULE, name);
     return client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
 }
 

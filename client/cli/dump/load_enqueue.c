@@ -1,5 +1,5 @@
-/* load_enqueue.c - Loads jobs by enqueueing them again, for a cluster below feature level 4 or a
- * user without the `cluster` permission.
+/* load_enqueue.c - Loads jobs by enqueueing them again, for a user without the `cluster`
+ * permission.
  *
  * An enqueue cannot store a finished job. Jobs that must not run until an operator retries them are
  * therefore scheduled for the far future and then cancelled, in the pass LOAD_UPSTREAM. */

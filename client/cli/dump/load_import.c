@@ -42,9 +42,6 @@ enum kth_status load_import_probe(struct load *load)
     call_release(&call);
     if (status == KTH_ERR_REFUSED) {
         load->cannot_import = "importing jobs requires the 'cluster' permission";
-    } else if (status_is_unsupported(status)) {
-        load->cannot_import =
-            "importing jobs requires feature level 4 (run `kathikon cluster upgrade`)";
     } else if (status != KTH_OK) {
         return load_failed(load, status);
     }

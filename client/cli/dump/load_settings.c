@@ -11,12 +11,6 @@ static enum kth_status send_attributes(const struct load *load, const char *name
     bool omits_limit = load->cannot_import != NULL && attributes->waiting_max != 0;
     uint8_t parts = omits_limit ? ATTRIBUTES_DEAD_LETTER | ATTRIBUTES_DATA : ATTRIBUTES_ALL;
     enum kth_status status = queue_attributes_set(load->cli->client, name, parts, attributes);
-    if (status == KTH_ERR_VERSION) {
-        cli_message("the queue on line %llu is loaded without its dead-letter queue, limit on "
-                    "waiting jobs and SQS attributes, because they need feature level 4",
-                    (unsigned long long)load->number);
-        return KTH_OK;
-    }
     if (status != KTH_OK) return load_failed(load, status);
     if (omits_limit) {
         cli_message("after the load, run `kathikon queues set %s --waiting-max %u`; the load "
@@ -82,12 +76,6 @@ static enum kth_status send_schedule(const struct load *load, const struct sched
 {
     struct kth_client *client = load->cli->client;
     enum kth_status status = send_command(client, &import->set);
-    if (status_is_unsupported(status) && import->fallback.size > 0) {
-        cli_message("the schedule on line %llu is loaded without its `record`, because the "
-                    "cluster's feature level is too low",
-                    (unsigned long long)load->number);
-        status = send_command(client, &import->fallback);
-    }
     if (status == KTH_OK && import->pause.size > 0) status = send_command(client, &import->pause);
     return status == KTH_OK ? KTH_OK : load_failed(load, status);
 }

@@ -43,8 +43,8 @@ static enum kth_status line_read(struct slice text, struct job_line *line, struc
 /* Decodes the trace at the end of a spool line into @memory. Returns an empty slice if the trace is
  * missing or has an impossible length.
  *
- * Each bit is a space (0) or a tab (1), because relays before release 0.6.0 reject a line with an
- * unknown key. They ignore trailing whitespace, and keep it when they rewrite a file. */
+ * Each bit is a space (0) or a tab (1), because a relay rejects a line with an unknown key. A relay
+ * keeps the trailing whitespace when it rewrites a file. */
 static struct slice trace_decode(struct slice line, uint8_t memory[KTH_TRACE_MAX])
 {
     size_t begin = line.size;

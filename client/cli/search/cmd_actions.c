@@ -112,7 +112,7 @@ static int retry_one(struct cli *cli, const char *text, bool is_strict)
     if (!client_begin_job(cli->client, &id, &call)) return cli_failed(cli, text, KTH_ERR_MISUSE);
     uint8_t flags = cli_given(cli, "keep-attempts") ? RETRY_KEEP_ATTEMPTS : 0;
     command_encode_retry(&call.command, &(struct command_retry){.id = id, .flags = flags});
-    (void)command_set_strict(&call.command, is_strict);
+    command_set_strict(&call.command, is_strict);
     enum kth_status status = client_request_state(cli->client, &call, "a retry request", &state);
     return status == KTH_OK ? state_print(cli, &id, state) : cli_failed(cli, text, status);
 }

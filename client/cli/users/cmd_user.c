@@ -162,14 +162,14 @@ static int change(struct cli *cli, const char *name, const char *rights,
     enum kth_status status = kth_user_set(cli->client, name, &wanted, &outcome);
     if (writes_file && status != KTH_OK) token_output_discard(&output);
     if (status == KTH_ERR_UNKNOWN && token->generated) {
-        int code = users_failed(cli, cli->command->name, status);
+        int code = cli_failed(cli, cli->command->name, status);
         cli_message("the change may have succeeded, but its new access token cannot be shown; run "
                     "kathikon user token %s to "
                     "create another",
                     name);
         return code;
     }
-    if (status != KTH_OK) return users_failed(cli, cli->command->name, status);
+    if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
     if (writes_file && !token_output_commit(&output)) return CLI_REFUSED;
     /* The anonymous user always exists, even before it has a stored record. */
     bool first = outcome == KTH_USER_CREATED && strcmp(name, USERS_ANONYMOUS) == 0;
@@ -346,7 +346,7 @@ static int remove_access(struct cli *cli, const uint32_t *token_id)
     }
     int code = status == KTH_OK
                    ? report(cli, name, token_id != NULL ? "token revoked" : "deleted", &none)
-                   : users_failed(cli, cli->command->name, status);
+                   : cli_failed(cli, cli->command->name, status);
     if (status == KTH_OK) revocation_check(cli, members);
     kth_member_list_free(members);
     return code;

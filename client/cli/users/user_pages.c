@@ -2,16 +2,6 @@
 
 #include <string.h>
 
-int users_failed(const struct cli *cli, const char *what, enum kth_status status)
-{
-    int code = cli_failed(cli, what, status);
-    if (status == KTH_ERR_VERSION) {
-        cli_message("to enable user accounts and the monitor permission, upgrade all nodes and "
-                    "then run kathikon cluster upgrade");
-    }
-    return code;
-}
-
 void users_free(struct user_pages *found)
 {
     for (size_t i = 0; i < found->page_count; i++) {
@@ -28,7 +18,7 @@ bool users_find_all(struct cli *cli, struct user_pages *found_out, int *code_out
         struct kth_user_list *page = NULL;
         enum kth_status status = kth_users(cli->client, USERS_PAGE, cursor, &page);
         if (status != KTH_OK) {
-            *code_out = users_failed(cli, cli->command->name, status);
+            *code_out = cli_failed(cli, cli->command->name, status);
             users_free(found_out);
             return false;
         }

@@ -29,7 +29,4 @@ const struct kth_user *users_find(const struct user_pages *found, const char *na
 
 bool user_has_full_access(const struct kth_user *user);
 
-/* Like cli_failed(), but adds an upgrade hint if the cluster's feature level is too low. */
-int users_failed(const struct cli *cli, const char *what, enum kth_status status);
-
 #endif

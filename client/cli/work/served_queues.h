@@ -11,7 +11,7 @@ struct served_queue;
 struct served_queues {
     struct served_queue *rows; /* Sorted by queue name. */
     size_t count;
-    bool is_known;    /* False if the request failed, as under a leader of release 0.3.0. */
+    bool is_known;    /* False if the request failed. */
     bool is_complete; /* False if the leader may have missed claims, as just after an election. */
 };
 

@@ -4,8 +4,7 @@
  * checkpoint survives every end of an attempt except completion. Work that was done after the last
  * save runs again, so that work must be idempotent.
  *
- * Checkpoints need feature level 4. An older cluster rejects a save with KTH_ERR_VERSION. Since
- * 0.4.0. */
+ * Since 0.4.0. */
 #ifndef KATHIKON_CHECKPOINT_H
 #define KATHIKON_CHECKPOINT_H
 

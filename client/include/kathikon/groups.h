@@ -4,8 +4,7 @@
  * queue take fair turns. A job may also have a concurrency limit, a strict order or a rate limit for
  * its group, and a time after which it must not start.
  *
- * These features need feature level 4. An older cluster rejects them with KTH_ERR_VERSION. Since
- * 0.4.0. */
+ * Since 0.4.0. */
 #ifndef KATHIKON_GROUPS_H
 #define KATHIKON_GROUPS_H
 

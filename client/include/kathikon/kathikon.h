@@ -179,7 +179,7 @@ struct kth_new_job {
     int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
     /* If another job holds the unique key, cancel that job and enqueue this job instead. Applies
      * only if the other job is in the same queue and was never claimed. The other job must not be
-     * listed in `after`. From feature level 9, a job that was claimed and then retried manually
+     * listed in `after`. A job that was claimed and then retried manually
      * gives up a KTH_UNIQUE_START key instead, and both jobs run. */
     bool unique_replace;
     uint8_t if_failed; /* What happens if a job in `after` fails (enum kth_if_failed). */
@@ -371,7 +371,7 @@ enum kth_wish {
  * kth_wish. A program that calls kth_claim() directly should call this function every 20 s, even
  * while busy. The call keeps the session alive but renews no leases.
  *
- * The result is KTH_WISH_NONE before the first claim, and in a cluster at feature level 1. Returns
+ * The result is KTH_WISH_NONE before the first claim. Returns
  * KTH_ERR_SESSION if a session has ended and lost its leases. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_wish(struct kth_client *client, int *wish_out);
 
@@ -387,7 +387,7 @@ KTH_API KTH_MUST enum kth_status kth_cancel(struct kth_client *client, const str
                                             bool request, uint8_t *state_out);
 
 /* Makes a retryable, discarded or cancelled job available immediately, even if a dependency has
- * failed. From feature level 5 on, a finished job waits again for its unfinished dependencies. A
+ * failed. A finished job waits again for its unfinished dependencies. A
  * finished job's attempt count is reset unless @keep_attempts is true. A job that is available, or
  * that waits after a retry, is left unchanged, so the call is idempotent.
  *
@@ -559,7 +559,7 @@ KTH_API KTH_MUST enum kth_status kth_queue_set(struct kth_client *client, const 
 KTH_API void kth_queue_info_free(struct kth_queue_info *info);
 
 /* Pauses a queue and records the user, time and reason in a note. @reason is one line of up to
- * 200 bytes, or NULL. A cluster below feature level 3 records no note. */
+ * 200 bytes, or NULL. */
 KTH_API KTH_MUST enum kth_status kth_queue_pause(struct kth_client *client, const char *queue,
                                                  const char *reason,
                                                  struct kth_queue_info **info_out);
@@ -595,7 +595,7 @@ KTH_API KTH_MUST enum kth_status kth_queue_rules(struct kth_client *client, cons
 
 /* Changes the rules that @mask selects (KTH_RULE_DEAD_LETTER, KTH_RULE_WAITING_MAX or both), and
  * creates the queue if necessary. A dead-letter rule needs permission to enqueue to the dead-letter
- * queue. Returns KTH_ERR_VERSION below feature level 4. Since 0.4.0. */
+ * queue. Since 0.4.0. */
 KTH_API KTH_MUST enum kth_status kth_queue_set_rules(struct kth_client *client, const char *queue,
                                                      uint32_t mask,
                                                      const struct kth_queue_rules *rules);
@@ -606,7 +606,7 @@ KTH_API KTH_MUST enum kth_status kth_queue_set_rules(struct kth_client *client, 
  * at the start.
  *
  * Adds the number of moved jobs to *@moved_inout, even on failure. Call again to continue after a
- * failure. Returns KTH_ERR_VERSION below feature level 4. Since 0.4.0. */
+ * failure. Since 0.4.0. */
 KTH_API KTH_MUST enum kth_status kth_queue_redrive(struct kth_client *client, const char *queue,
                                                    const char *to, uint64_t *moved_inout);
 
@@ -829,9 +829,7 @@ KTH_API int kth_session_wish(const struct kth_session_list *list, size_t index);
  * 20 s. A control request cannot be withdrawn. Sets *@wish_out to the request now in effect, unless
  * @wish_out is NULL.
  *
- * Returns KTH_ERR_SESSION if the session does not exist or has ended. Returns KTH_ERR_VERSION if
- * the cluster is at feature level 1, with an error message that explains how to upgrade. Since
- * 0.2.0. */
+ * Returns KTH_ERR_SESSION if the session does not exist or has ended. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status
 kth_session_steer(struct kth_client *client, const struct kth_id *session, int wish, int *wish_out);
 
@@ -881,8 +879,7 @@ KTH_API KTH_MUST enum kth_status kth_batch_open(struct kth_client *client,
 /* Opens a batch like kth_batch_open(), except that the batch waits for failed members to be
  * retried. When a member fails, the batch remains unfinished instead of failing, and it succeeds
  * once the retried members complete. The batch fails only when so many failed members have been
- * removed that success is impossible. Returns KTH_ERR_VERSION below feature level 3. Since
- * 0.3.0. */
+ * removed that success is impossible. Since 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_open_patient(struct kth_client *client,
                                                         struct kth_new_batch *batch);
 
@@ -938,8 +935,7 @@ KTH_API KTH_MUST enum kth_status kth_batch_close(struct kth_client *client,
  * kth_cancel(). Nested batches continue. The call is idempotent and sends as many requests as
  * needed.
  *
- * Returns KTH_ERR_STATE if the batch finished without being cancelled, or KTH_ERR_VERSION below
- * feature level 2. Since 0.2.0. */
+ * Returns KTH_ERR_STATE if the batch finished without being cancelled. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_cancel(struct kth_client *client,
                                                   const struct kth_id *id);
 
@@ -1012,8 +1008,7 @@ KTH_API KTH_MUST enum kth_status kth_batch(struct kth_client *client, const stru
 KTH_API KTH_MUST enum kth_status kth_batch_wait(struct kth_client *client, const struct kth_id *id,
                                                 uint32_t wait_ms, struct kth_batch_list **list_out);
 /* Lists one page of a batch's jobs. Works like kth_find(), but scans every queue and state in turn.
- * Returns KTH_ERR_NOT_FOUND if the batch does not exist, or KTH_ERR_VERSION below feature level 2.
- * Since 0.2.0. */
+ * Returns KTH_ERR_NOT_FOUND if the batch does not exist. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_jobs(struct kth_client *client, const struct kth_id *id,
                                                 uint32_t limit, const char *cursor,
                                                 struct kth_job_list **list_out);
@@ -1041,8 +1036,7 @@ struct kth_before {
  * the batch's members. For any other job they are its dependencies. @cursor is NULL or the previous
  * page's cursor.
  *
- * Returns KTH_ERR_NOT_FOUND if the job does not exist, or KTH_ERR_FORMAT if the leader runs a
- * release before 0.3.0. Since 0.3.0. */
+ * Returns KTH_ERR_NOT_FOUND if the job does not exist. Since 0.3.0. */
 KTH_API KTH_MUST enum kth_status kth_before(struct kth_client *client, const struct kth_id *id,
                                             uint32_t limit, const char *cursor,
                                             struct kth_before **before_out);

@@ -6,13 +6,12 @@
  * prefix. "cluster" allows everything, and "none" allows nothing. A client without an access token
  * acts as the "anonymous" user, which has full access until you change its permissions.
  *
- * Since 0.6.0 and feature level 6, the verb monitor shows queues and statistics, but no jobs.
- * Since 0.7.0 and feature level 7, the verb operate allows retrying and cancelling jobs. It hides
+ * The verb monitor shows queues and statistics, but no jobs.
+ * The verb operate allows retrying and cancelling jobs. It hides
  * their contents, so the functions that return jobs still need inspect.
  *
  * In addition to the codes in kathikon.h, these calls return KTH_ERR_REFUSED if the caller lacks
- * the "cluster" permission. They return KTH_ERR_VERSION at feature level 1, which has no users.
- * Since 0.2.0. */
+ * the "cluster" permission. Since 0.2.0. */
 #ifndef KATHIKON_USERS_H
 #define KATHIKON_USERS_H
 

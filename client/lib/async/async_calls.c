@@ -34,7 +34,6 @@ static void end_items(struct operation *operation, struct kth_async_result *resu
         set_format_error(result, KTH_ERR_UNKNOWN);
     }
     if (result->status == KTH_OK) return;
-    result->words = bulk_call_message(bulk, result->status, result->words);
     for (size_t i = 0; i < operation->index_count; i++) {
         bulk->leave(bulk, operation->indexes[i], result->status, result->words);
     }

@@ -19,7 +19,6 @@ struct download {
     struct call call; /* Owns the bytes of result.piece. */
     struct backup_result result;
     uint64_t cluster_id; /* The cluster to download from. 0: whichever cluster responds first. */
-    bool stale;
     char damage[DAMAGE_TEXT_SIZE]; /* The node's report of damaged args, or empty. */
 };
 
@@ -72,26 +71,15 @@ static void call_begin(const struct download *download, struct call *call, bool 
     call->cluster_id = download->cluster_id;
 }
 
-static enum kth_status piece_request(struct download *download)
-{
-    call_release(&download->call);
-    call_begin(download, &download->call, download->stale);
-    command_encode_query_backup(&download->call.command, &download->query);
-    download->call.stall_ms = download->client->timeout_ms;
-    client_run_all(download->client, &download->call, 1, client_deadline_ms(download->client, 0));
-    return download->call.status;
-}
-
 /* Fetches the chunk at query.offset into download->result. */
 static enum kth_status piece_get(struct download *download)
 {
-    enum kth_status status = piece_request(download);
-    if (status == KTH_ERR_INVALID && download->stale) {
-        /* Nodes of older releases reject the stale flag, but they serve the same request without
-         * the flag. */
-        download->stale = false;
-        status = piece_request(download);
-    }
+    call_release(&download->call);
+    call_begin(download, &download->call, download->client->stale);
+    command_encode_query_backup(&download->call.command, &download->query);
+    download->call.stall_ms = download->client->timeout_ms;
+    client_run_all(download->client, &download->call, 1, client_deadline_ms(download->client, 0));
+    enum kth_status status = download->call.status;
     if (status != KTH_OK) {
         return client_fail(download->client, status, "%s", download->call.message);
     }
@@ -130,13 +118,7 @@ static enum kth_status progress_check(const struct download *download, struct wa
     uint64_t counter = download->result.index;
     wait->behind = applied < download->query.index;
     bool advanced = wait->counter != 0 && counter != wait->counter;
-    if (wait->behind) {
-        advanced = advanced || applied > wait->applied;
-    } else if (counter == 0) {
-        /* Older releases report no progress counter while they write a snapshot, so assume
-         * progress. */
-        advanced = true;
-    }
+    if (wait->behind && applied > wait->applied) advanced = true;
     wait->counter = counter;
     if (applied > wait->applied) wait->applied = applied;
     if (advanced || wait->deadline_ms == 0) {
@@ -253,7 +235,7 @@ enum kth_status backup_download(struct kth_client *client, uint64_t index,
 {
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (target->sink == NULL) return client_fail(client, KTH_ERR_MISUSE, "sink is NULL");
-    struct download download = {.client = client, .query.index = index, .stale = client->stale};
+    struct download download = {.client = client, .query.index = index};
     enum kth_status status = cluster_choose(client, index, &download.cluster_id);
     if (status != KTH_OK) return status;
     call_init(&download.call, KTH_COMMAND_BYTES_MAX);

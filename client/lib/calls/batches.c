@@ -102,9 +102,6 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
                                                                                   &open);
         if (job.failed) call.command.failed = true;
         status = request_open(client, &call, batch, opened_out);
-        if (rules_are_set(rules)) {
-            status = client_explain_level(client, status, "groups and expiry");
-        }
         call_release(&call);
     }
     buffer_release(&job);

@@ -64,8 +64,7 @@ enum kth_status kth_cluster_add(struct kth_client *client, uint64_t id, const ch
 enum kth_status client_add_standby(struct kth_client *client, uint64_t id, const char *address,
                                    bool *changed_out)
 {
-    enum kth_status status = change_at(client, CLUSTER_ADD_STANDBY, id, address, changed_out);
-    return status == KTH_ERR_INVALID ? kth_cluster_add(client, id, address, changed_out) : status;
+    return change_at(client, CLUSTER_ADD_STANDBY, id, address, changed_out);
 }
 
 enum kth_status kth_cluster_replace(struct kth_client *client, uint64_t id, const char *address,

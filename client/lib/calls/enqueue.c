@@ -120,13 +120,13 @@ static void take_item(const struct bulk_call *bulk, size_t index, const struct i
     }
 }
 
-/* Sets the status of a job whose whole request failed. After a capacity or permission error, or if the cluster is too old for the rules, the
+/* Sets the status of a job whose whole request failed. After a capacity or permission error, the
  * job counts as rejected. After any other error, the job's outcome is unknown. */
 static void leave_item(const struct bulk_call *bulk, size_t index, enum kth_status status,
                        const char *message)
 {
-    bool refused = status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE ||
-                   status == KTH_ERR_REFUSED || (status == KTH_ERR_VERSION && bulk->has_rules);
+    bool refused =
+        status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE || status == KTH_ERR_REFUSED;
     pending_job_fail(job_at(bulk, index), refused ? status : KTH_ERR_UNKNOWN, message);
 }
 

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "client/lib/core/client.h"
-#include "client/lib/core/rules.h"
 #include "rpc/client/os.h"
 
 /* Returns true if @job has a delay that can be converted to a fixed time. A call time in the future
@@ -15,10 +14,9 @@ static bool has_delay(const struct job_spec *job)
            job->schedule_in_ms <= KTH_DELAY_MS_MAX && called_ms != 0 && called_ms <= os_wall_ms();
 }
 
-/* Sends the jobs that have no outcome again, without call times. With @fixed, delays are sent as
- * fixed times. */
-static enum kth_status resend(struct kth_client *client, struct pending_job *jobs, size_t count,
-                              bool fixed)
+/* Sends the jobs that have no outcome again, without call times, and with each delay as a fixed
+ * time. */
+static enum kth_status resend(struct kth_client *client, struct pending_job *jobs, size_t count)
 {
     if (count == 0) return KTH_OK;
     struct buffer options;
@@ -36,7 +34,7 @@ static enum kth_status resend(struct kth_client *client, struct pending_job *job
     for (size_t i = 0; i < count; i++) {
         struct job_spec *spec = &jobs[i].spec;
         originals[i] = *spec;
-        if (fixed && has_delay(spec)) {
+        if (has_delay(spec)) {
             spec->schedule_at_ms = job_called_at_ms(spec->options) + spec->schedule_in_ms;
             spec->schedule_in_ms = 0;
         }
@@ -58,22 +56,13 @@ static enum kth_status resend(struct kth_client *client, struct pending_job *job
 enum kth_status enqueue_late(struct kth_client *client, struct pending_job *jobs, size_t count)
 {
     enum kth_status status = enqueue_pending(client, jobs, count);
-    bool fixed = status == KTH_ERR_VERSION;
-    for (size_t i = 0; fixed && i < count; i++) {
-        if (!jobs[i].has_rules) {
-            pending_job_fail(&jobs[i], KTH_ERR_UNKNOWN, "");
-        } else if (jobs[i].status == KTH_ERR_UNKNOWN) {
-            pending_job_fail(&jobs[i], KTH_ERR_VERSION, RULES_NEED_LEVEL);
-        }
-    }
-    if (fixed) status = resend(client, jobs, count, true);
     /* A delay and a fixed time are different content. The cluster may have the job in the other
-     * form: from the producer's own attempt, or from a delivery before the feature level rose. */
+     * form: from the producer's own attempt, or from a delivery that an earlier release stored. */
     bool has_conflict = false;
     for (size_t i = 0; status == KTH_OK && i < count; i++) {
         if (jobs[i].status != KTH_ERR_CONFLICT || !has_delay(&jobs[i].spec)) continue;
         jobs[i].status = KTH_ERR_UNKNOWN;
         has_conflict = true;
     }
-    return has_conflict ? resend(client, jobs, count, !fixed) : status;
+    return has_conflict ? resend(client, jobs, count) : status;
 }

@@ -8,11 +8,8 @@
  * future as the present. */
 #define CALL_TIME_UNKNOWN KTH_TIME_MS_MAX
 
-/* Like enqueue_pending(), for jobs that may have call times.
- *
- * A cluster below feature level 4 does not support call times. It gets each delay as a fixed time,
- * counted from the call. A job with rules then gets the status KTH_ERR_VERSION, and does not keep
- * the other jobs from being stored. */
+/* Like enqueue_pending(), for jobs that may have call times. A delayed job also matches a stored job
+ * that has the same delay as a fixed time. */
 enum kth_status enqueue_late(struct kth_client *client, struct pending_job *jobs, size_t count);
 
 #endif

@@ -71,7 +71,7 @@ static enum kth_status fetch(struct kth_client *client, const char *queue,
     }
     client_query(client, &call);
     command_encode_query_groups(&call.command, &query);
-    enum kth_status status = client_explain_level(client, client_request(client, &call), "groups");
+    enum kth_status status = client_request(client, &call);
     reader_init(&reader, call.body);
     (void)group_totals_next(&reader, &totals); /* A short body fails to decode below. */
     call.body = read_slice(&reader, reader_left(&reader));

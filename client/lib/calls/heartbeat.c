@@ -232,14 +232,9 @@ static void encode_opening(const struct kth_client *client, const struct kth_id 
 
 /* Processes the response to reopening a session. A changed session number means that the session
  * had expired and this request recreated it. */
-static enum kth_status take_wish(struct kth_client *client, const struct beat *beat, int *wish,
-                                 bool *heard)
+static enum kth_status take_wish(struct kth_client *client, const struct beat *beat, int *wish)
 {
     struct session_opened opened;
-    if (beat->call->status == KTH_ERR_VERSION) { /* Feature level 1 has no control requests. */
-        *heard = false;
-        return KTH_OK;
-    }
     if (beat->call->status != KTH_OK) {
         return client_fail(client, beat->call->status, "%s", beat->call->message);
     }
@@ -267,7 +262,7 @@ enum kth_status client_wish(struct kth_client *client, int *wish_out, bool *hear
     bool heard = beats->count > 0;
     client_run_all(client, beats->calls, beats->count, client_deadline_ms(client, 0));
     for (size_t i = 0; i < beats->count; i++) {
-        enum kth_status one = take_wish(client, &beats->of[i], &wish, &heard);
+        enum kth_status one = take_wish(client, &beats->of[i], &wish);
         if (one != KTH_OK) status = one;
     }
     beats_free(beats);

@@ -183,7 +183,6 @@ enum kth_status client_job_list(struct kth_client *client, struct job_list_filte
     client_query(client, &call);
     encode_list(&call.command, &query, group, by.matches_label);
     status = client_request(client, &call);
-    if (group.size > 0) status = client_explain_level(client, status, "groups");
     return list_take(client, status, &call, &list_jobs, list_out);
 }
 
@@ -228,7 +227,6 @@ enum kth_status client_dead_list(struct kth_client *client, struct dead_group_fi
     client_query(client, &call);
     command_encode_query_dead(&call.command, &query);
     status = client_request(client, &call);
-    if (filter.group != NULL) status = client_explain_level(client, status, "groups");
     return list_take(client, status, &call, &list_jobs, list_out);
 }
 

@@ -13,24 +13,17 @@ struct fetch {
     struct waiter waiter;
     struct call calls[WINDOW]; /* Job i uses calls[i % WINDOW]. */
     bool over[WINDOW];
-    struct kth_id ids[WINDOW];
-    bool lacks_export; /* A node has rejected QUERY_EXPORT. */
     size_t width;
     size_t open;
 };
 
-/* Sends the query for the job in @place. */
-static void submit(struct fetch *fetch, size_t place)
+/* Sends the query for job @id with the call in @place. */
+static void submit(struct fetch *fetch, size_t place, const struct kth_id *id)
 {
     struct call *call = &fetch->calls[place];
     call_reset(call);
     buffer_clear(&call->command);
-    if (!fetch->lacks_export) {
-        command_encode_query_export(&call->command,
-                                    &(struct query_export){.id = fetch->ids[place]});
-    } else {
-        command_encode_query_job(&call->command, &(struct query_job){.id = fetch->ids[place]});
-    }
+    command_encode_query_export(&call->command, &(struct query_export){.id = *id});
     call->wants_details = true;
     call->stale = fetch->client->stale;
     call->deadline_ms = client_deadline_ms(fetch->client, 0);
@@ -39,19 +32,11 @@ static void submit(struct fetch *fetch, size_t place)
     shared_engine_submit(&fetch->client->engine, &fetch->waiter, call);
 }
 
-/* Waits for one response. If the node is too old for the query, sends an older query instead. */
 static void await_response(struct fetch *fetch)
 {
     struct call *call = shared_engine_take(&fetch->client->engine, &fetch->waiter);
-    size_t place = (size_t)(call - fetch->calls);
     fetch->open--;
-    if (!status_is_unsupported(call->status) ||
-        command_type_peek(buffer_slice(&call->command)) != QUERY_EXPORT) {
-        fetch->over[place] = true;
-        return;
-    }
-    fetch->lacks_export = true;
-    submit(fetch, place);
+    fetch->over[call - fetch->calls] = true;
 }
 
 static enum kth_status deliver(struct fetch *fetch, const struct call *call, job_details_take take,
@@ -92,8 +77,7 @@ static enum kth_status run(struct fetch *fetch, const struct kth_id *ids, size_t
     size_t asked = 0;
     for (size_t taken = 0; taken < count && status == KTH_OK; taken++) {
         while (asked < count && asked < taken + fetch->width) {
-            fetch->ids[asked % WINDOW] = ids[asked];
-            submit(fetch, asked % WINDOW);
+            submit(fetch, asked % WINDOW, &ids[asked]);
             asked++;
         }
         while (!fetch->over[taken % WINDOW]) {

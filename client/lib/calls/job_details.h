@@ -9,8 +9,7 @@ typedef enum kth_status (*job_details_take)(void *context, const struct job_expo
 
 /* Fetches the jobs in @ids with pipelined requests and passes each to @take, in order. Skips ids
  * that do not exist. Each job is freed when @take returns, and the iteration stops if @take returns
- * anything but KTH_OK. The args are decompressed. A node of an earlier release returns records
- * of version 1. */
+ * anything but KTH_OK. The args are decompressed. */
 enum kth_status job_details_get(struct kth_client *client, const struct kth_id *ids, size_t count,
                                 job_details_take take, void *context);
 

@@ -152,7 +152,6 @@ enum kth_status client_dead_run(struct kth_client *client, struct kth_dead_run *
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_dead(&call.command, &dead);
     status = client_request(client, &call);
-    if (group != NULL) status = client_explain_level(client, status, "groups");
     if (status == KTH_OK && (dead_result_decode(call.body, &result) != KTH_OK ||
                              result.cursor.size > sizeof run->cursor)) {
         status = client_fail_format(client, "a dead-letter command");

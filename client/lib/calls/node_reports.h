@@ -13,8 +13,7 @@ struct member_report {
     char release[32];  /* Empty if it is unknown. */
 };
 
-/* Sets @reports_out[i] to the latest report on member i of @list. Nodes of older releases and
- * clusters at feature level 1 do not exchange reports. */
+/* Sets @reports_out[i] to the latest report on member i of @list. */
 void member_reports_fetch(struct kth_client *client, const struct kth_member_list *list,
                           struct member_report *reports_out);
 
@@ -54,7 +53,7 @@ uint64_t node_report_clock_ahead_s(struct kth_client *client);
 
 struct usage_result;
 
-/* Fetches the usage report. Returns KTH_ERR_FORMAT if the node's release has none. */
+/* Fetches the usage report. */
 enum kth_status node_report_usage(struct kth_client *client, struct usage_result *usage_out);
 
 #define LOST_REPORTS_MAX 16u

@@ -19,10 +19,10 @@ enum kth_status queue_facts_get(struct kth_client *client, const char *queue, st
     call_out->stale = client->stale;
     command_encode_query_queue_facts(&call_out->command, &query);
     status = client_request(client, call_out);
-    if (status == KTH_OK && queue_facts_decode(call_out->body, &facts) != KTH_OK) {
+    if (status != KTH_OK) return status;
+    if (queue_facts_decode(call_out->body, &facts) != KTH_OK) {
         return client_fail_format(client, "a queue request");
     }
-    if (status != KTH_OK && status != KTH_ERR_FORMAT) return status;
     *facts_out = facts;
     return KTH_OK;
 }
@@ -47,11 +47,7 @@ enum kth_status queue_attributes_set(struct kth_client *client, const char *queu
     queue_attributes_copy(&set.attributes, attributes, parts);
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_attributes(&call.command, &set);
-    status = client_request_and_release(client, &call);
-    if (!status_is_unsupported(status)) return status;
-    return client_fail(client, KTH_ERR_VERSION,
-                       "dead-letter queues and limits on waiting jobs need feature level 4: "
-                       "upgrade every node, then run 'kathikon cluster upgrade'");
+    return client_request_and_release(client, &call);
 }
 
 enum kth_status kth_queue_rules(struct kth_client *client, const char *queue,

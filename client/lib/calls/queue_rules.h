@@ -4,8 +4,8 @@
 
 #include "client/lib/core/client.h"
 
-/* Fetches the attributes of @queue, which point into @call_out. A leader of an earlier release has
- * none. The caller must release @call_out, even on failure. */
+/* Fetches the attributes of @queue, which point into @call_out. The caller must release
+ * @call_out, even on failure. */
 enum kth_status queue_attributes_get(struct kth_client *client, const char *queue,
                                      struct call *call_out,
                                      struct queue_attributes *attributes_out);

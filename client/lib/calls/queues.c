@@ -91,16 +91,13 @@ enum kth_status kth_queue_set(struct kth_client *client, const char *queue, uint
 enum kth_status kth_queue_pause(struct kth_client *client, const char *queue, const char *reason,
                                 struct kth_queue_info **info_out)
 {
-    const struct kth_queue_settings paused = {.paused = 1};
     struct command_queue_pause pause = {.reason = slice_text(reason == NULL ? "" : reason)};
     struct call call;
     enum kth_status status = client_begin_queue(client, queue, &pause.queue);
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_queue_pause(&call.command, &pause);
-    status = request_info(client, &call, info_out);
-    if (!status_is_unsupported(status)) return status;
-    return kth_queue_set(client, queue, KTH_QUEUE_PAUSED, &paused, info_out);
+    return request_info(client, &call, info_out);
 }
 
 enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,

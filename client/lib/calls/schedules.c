@@ -103,7 +103,6 @@ enum kth_status kth_schedule_set_with(struct kth_client *client,
     command_encode_schedule_set(&call.command, &set);
     if (bytes.failed) call.command.failed = true;
     status = client_request(client, &call);
-    if (rules_are_set(rules)) status = client_explain_level(client, status, "groups and expiry");
     if (status == KTH_OK) status = set_result(client, call.body, changed_out);
     call_release(&call);
     buffer_release(&bytes);
@@ -241,14 +240,7 @@ enum kth_status kth_schedule(struct kth_client *client, const char *name,
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
     client_query(client, &call);
     command_encode_query_whole_schedule(&call.command, slice);
-    status = client_request(client, &call);
-    if (status == KTH_ERR_VERSION &&
-        client_begin(client)) { /* An older leader has no such version. */
-        buffer_clear(&call.command);
-        command_encode_schedule_name(&call.command, QUERY_SCHEDULE, slice);
-        status = client_request(client, &call);
-    }
-    return list_take(client, status, &call, &one_schedule, list_out);
+    return list_take(client, client_request(client, &call), &call, &one_schedule, list_out);
 }
 
 void kth_schedule_list_free(struct kth_schedule_list *list)

@@ -4,55 +4,37 @@
 #include "client/lib/core/lists.h"
 #include "raft_fsm/base/text.h"
 
-/* Fills in @session. The control request is stored in the byte before the name, because adding a
+/* Decodes one row into @to. The control request is stored in the byte before the name, because adding a
  * field to the public struct kth_session would break the ABI. */
-static bool put_row(bool there, const struct session_row *row, struct kth_session *session,
-                    char **texts)
+static bool take_session(struct reader *reader, void *to, char **texts)
 {
-    if (!there || !text_is_printable_utf8(row->name) || !text_is_printable_utf8(row->host)) {
+    struct kth_session *session = to;
+    struct session_row row;
+    if (!session_row_next(reader, &row) || !text_is_printable_utf8(row.name) ||
+        !text_is_printable_utf8(row.host)) {
         return false;
     }
-    *(*texts)++ = (char)row->wish;
+    *(*texts)++ = (char)row.wish;
     *session = (struct kth_session){
-        .id = row->id,
-        .number = row->number,
-        .pid = row->pid,
-        .ttl_ms = row->ttl_ms,
-        .leases = row->leases,
-        .opened_at_ms = row->opened_at_ms,
-        .name = text_put(texts, row->name),
-        .host = text_put(texts, row->host),
+        .id = row.id,
+        .number = row.number,
+        .pid = row.pid,
+        .ttl_ms = row.ttl_ms,
+        .leases = row.leases,
+        .opened_at_ms = row.opened_at_ms,
+        .name = text_put(texts, row.name),
+        .host = text_put(texts, row.host),
     };
     return true;
 }
 
-static bool take_worker(struct reader *reader, void *to, char **texts)
-{
-    struct session_row row;
-    return put_row(worker_row_next(reader, &row), &row, to, texts);
-}
-
-/* Decodes a session row from a leader that runs release 0.1.0. Such rows have no control
- * request. */
-static bool take_session(struct reader *reader, void *to, char **texts)
-{
-    struct session_row row;
-    return put_row(session_row_next(reader, &row), &row, to, texts);
-}
-
-static const struct list_kind workers = {
-    LIST_PAGE, sizeof(struct kth_session), take_worker, NULL, "sessions", "the list"};
 static const struct list_kind sessions = {
     LIST_PAGE, sizeof(struct kth_session), take_session, NULL, "sessions", "the list"};
 
 enum kth_status kth_sessions(struct kth_client *client, uint32_t limit, const char *cursor,
                              struct kth_session_list **list_out)
 {
-    enum kth_status status =
-        list_page(client, &(struct page_request){QUERY_WORKERS, limit, cursor}, &workers, list_out);
-    if (status != KTH_ERR_FORMAT) return status;
-    /* A 0.1.0 leader does not support QUERY_WORKERS. */
-    return list_page(client, &(struct page_request){QUERY_SESSIONS, limit, cursor}, &sessions,
+    return list_page(client, &(struct page_request){QUERY_WORKERS, limit, cursor}, &sessions,
                      list_out);
 }
 
@@ -81,9 +63,6 @@ enum kth_status kth_session_steer(struct kth_client *client, const struct kth_id
     command_encode_session_wish(
         &call.command, &(struct command_session_wish){.session = *session, .wish = (uint8_t)wish});
     enum kth_status status = client_request(client, &call);
-    if (status == KTH_ERR_FORMAT) {
-        status = client_fail(client, KTH_ERR_VERSION, SESSION_WISH_TOO_EARLY);
-    }
     if (status == KTH_OK && session_wish_result_decode(call.body, &found) != KTH_OK) {
         status = client_fail_format(client, "a control request");
     }

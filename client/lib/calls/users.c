@@ -14,17 +14,6 @@
 _Static_assert(KTH_TOKEN_SIZE == SECRET_TOKEN_SIZE && KTH_USER_TOKENS == KTH_TOKENS_MAX,
                "the public constants must match the internal ones");
 
-static enum kth_status run(struct kth_client *client, struct call *call)
-{
-    enum kth_status status = client_request(client, call);
-    if (status != KTH_ERR_FORMAT) return status;
-    /* A leader that runs release 0.1.0 cannot decode the command. Return the error that a newer
-     * release sends at feature level 1. */
-    return client_fail(client, KTH_ERR_VERSION,
-                       "the cluster is at feature level 1, which has no users; upgrade all nodes, "
-                       "then run kathikon cluster upgrade");
-}
-
 /* ---- Listing ---- */
 
 /* Formats the permissions of @row, separated by spaces. Returns the size, including the NUL. */
@@ -90,7 +79,7 @@ enum kth_status kth_users(struct kth_client *client, uint32_t limit, const char 
     if (status != KTH_OK) return status;
     call.stale = false;
     command_allow_all_verbs(&call.command);
-    return list_take(client, run(client, &call), &call, &users, list_out);
+    return list_take(client, client_request(client, &call), &call, &users, list_out);
 }
 
 void kth_user_list_free(struct kth_user_list *list)
@@ -167,7 +156,7 @@ enum kth_status kth_user_set(struct kth_client *client, const char *name,
     if (status == KTH_OK) {
         command_encode_user_set(&call.command, &set);
         if (change->rights != NULL) command_allow_all_verbs(&call.command);
-        status = run(client, &call);
+        status = client_request(client, &call);
     }
     if (status == KTH_OK && user_set_result_decode(call.body, &outcome) != KTH_OK) {
         status = client_fail_format(client, "a user change");
@@ -187,7 +176,7 @@ static enum kth_status remove_one(struct kth_client *client, uint8_t what, const
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_user_delete(&call.command,
                                &(struct command_user_delete){what, token, slice_text(name)});
-    enum kth_status status = run(client, &call);
+    enum kth_status status = client_request(client, &call);
     call_release(&call);
     return status;
 }

@@ -32,12 +32,6 @@ static void note_failure(struct run *run, enum kth_status status, const char *me
     (void)snprintf(run->message, sizeof run->message, "%s", message);
 }
 
-const char *bulk_call_message(const struct bulk_call *bulk, enum kth_status status,
-                              const char *message)
-{
-    return status == KTH_ERR_VERSION && bulk->has_rules ? RULES_NEED_LEVEL : message;
-}
-
 static void fail_part(struct run *run, struct part *part, enum kth_status status,
                       const char *message)
 {
@@ -65,8 +59,7 @@ static void take_answer(struct run *run, struct part *part)
 {
     char message[96];
     if (part->call.status != KTH_OK) {
-        fail_part(run, part, part->call.status,
-                  bulk_call_message(run->bulk, part->call.status, part->call.message));
+        fail_part(run, part, part->call.status, part->call.message);
         return;
     }
     if (bulk_call_take_body(run->bulk, part->indexes, part->count, part->call.body)) return;

@@ -39,10 +39,6 @@ struct bulk_call {
 bool bulk_call_take_body(const struct bulk_call *bulk, const size_t *indexes, size_t count,
                          struct slice body);
 
-/* Returns the message for a request of @bulk that failed with @status and @message. */
-const char *bulk_call_message(const struct bulk_call *bulk, enum kth_status status,
-                              const char *message);
-
 /* Prepares a bulk enqueue of the @jobs that have no outcome yet, which must share one member lease. */
 void bulk_call_jobs(struct pending_job *jobs, size_t count, struct bulk_call *bulk_out);
 

@@ -45,8 +45,7 @@ enum kth_status kth_checkpoint_save(struct kth_client *client,
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     enum kth_status status = checkpoint_encode(checkpoint, &call.command, &why);
     if (status != KTH_OK) return client_fail(client, status, "%s", why);
-    status = client_request_state(client, &call, "a checkpoint", NULL);
-    return client_explain_level(client, status, "checkpoints");
+    return client_request_state(client, &call, "a checkpoint", NULL);
 }
 
 enum kth_status kth_checkpoint_load(struct kth_client *client, const struct kth_id *id,
@@ -64,7 +63,7 @@ enum kth_status kth_checkpoint_load(struct kth_client *client, const struct kth_
                                       "a query for a checkpoint", "the checkpoint");
     }
     call_release(&call);
-    return client_explain_level(client, status, "checkpoints");
+    return status;
 }
 
 void kth_checkpoint_free(struct kth_bytes *checkpoint)

@@ -295,15 +295,6 @@ void client_query(const struct kth_client *client, struct call *call)
     call->accepts_hidden = client->accepts_hidden;
 }
 
-enum kth_status client_explain_level(struct kth_client *client, enum kth_status status,
-                                     const char *what)
-{
-    if (status != KTH_ERR_VERSION) return status;
-    return client_fail(
-        client, status,
-        "%s need feature level 4; upgrade all nodes and run 'kathikon cluster upgrade'", what);
-}
-
 enum kth_status client_fail_format(struct kth_client *client, const char *what)
 {
     return client_fail(client, KTH_ERR_FORMAT, "cannot decode the node's response to %s", what);

@@ -119,11 +119,6 @@ void client_run_all(struct kth_client *client, struct call *calls, size_t count,
 /* Initializes @call as a query. The query is a stale read if the handle has stale reads enabled. */
 void client_query(const struct kth_client *client, struct call *call);
 
-/* Returns @status. If that is KTH_ERR_VERSION, replaces the error message with one that says that
- * @what, such as "checkpoints", need feature level 4. Nodes of earlier releases cannot say that. */
-enum kth_status client_explain_level(struct kth_client *client, enum kth_status status,
-                                     const char *what);
-
 /* Reports that the response to @what is malformed. Returns KTH_ERR_FORMAT. */
 enum kth_status client_fail_format(struct kth_client *client, const char *what);
 

@@ -8,9 +8,6 @@
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/queries/group_queries.h"
 
-#define RULES_NEED_LEVEL \
-    "groups and expiry need feature level 4; upgrade all nodes and run 'kathikon cluster upgrade'"
-
 /* Returns true if @rules sets any field. */
 bool rules_are_set(const struct kth_job_rules *rules);
 

@@ -31,8 +31,7 @@ struct query_causes {
 #define FIELDS_query_causes(F) F(u32, limit), F(slice16, queue), F(slice16, cursor)
 
 /* Encodes version 2 of QUERY_CAUSES, which looks at the most recently delayed jobs instead of the due
- * ones. A row has CAUSE_UNKNOWN_TASK and the oldest such job, or CAUSE_NONE. Any node can answer, but
- * release 0.6.0 and older return a status for which status_is_unsupported() is true. */
+ * ones. A row has CAUSE_UNKNOWN_TASK and the oldest such job, or CAUSE_NONE. Any node can answer. */
 void command_encode_unknown_tasks(struct buffer *to, const struct query_causes *query);
 
 /* X(NAME, number, name). The numbers are sent over the network, and readers accept unknown ones. */
@@ -70,7 +69,6 @@ struct cause_row {
     uint8_t cause;     /* enum cause */
     struct slice name; /* The task for CAUSE_UNKNOWN_TASK, and the group for CAUSE_GROUP_*. */
     /* The number of jobs that a limit allows. For CAUSE_GROUP_TURN, the group's due jobs. For
-     * CAUSE_SNOOZED, 1 if an older worker would have snoozed an unknown task in the same way. For
      * CAUSE_DEPENDENCY, 1 if that job has failed. For CAUSE_NO_WORKER, 1 for a dead letter. */
     uint32_t count;
     /* The period of a rate limit. For CAUSE_NO_WORKER, the time since the last claim, or 0. */

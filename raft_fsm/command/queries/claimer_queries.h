@@ -2,7 +2,7 @@
  * by command.h.
  *
  * The leader serves QUERY_CLAIMERS from its memory, because claims that find no job never reach the
- * log. The body is a struct query_page. A leader of release 0.3.0 or older returns KTH_ERR_FORMAT.
+ * log. The body is a struct query_page.
  *
  * The result is a u16 count, the rows, the u8 flag `complete` and a slice16 cursor. `complete` is 0
  * if recent claims may be missing, because the leader was just elected or has no space to track

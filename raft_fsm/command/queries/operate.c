@@ -68,13 +68,10 @@ bool query_can_hide(const uint8_t *header)
     return returns_jobs(type) || (type == QUERY_QUEUES && header[HEADER_VERSION] == 2);
 }
 
-bool query_accept_hidden(struct buffer *command, bool accepts)
+void query_accept_hidden(struct buffer *command)
 {
-    if (command->size < COMMAND_HEADER_BYTES) return false;
-    uint8_t before = command->data[HEADER_FLAGS];
-    command->data[HEADER_FLAGS] =
-        accepts && query_can_hide(command->data) ? QUERY_ACCEPTS_HIDDEN : 0;
-    return command->data[HEADER_FLAGS] != before;
+    if (command->size < COMMAND_HEADER_BYTES || !query_can_hide(command->data)) return;
+    command->data[HEADER_FLAGS] = QUERY_ACCEPTS_HIDDEN;
 }
 
 /* ---- Results ---- */

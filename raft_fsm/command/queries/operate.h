@@ -26,9 +26,8 @@ uint8_t command_verbs(const struct command *command);
 /* Returns true if the command that starts with @header may have QUERY_ACCEPTS_HIDDEN. */
 bool query_can_hide(const uint8_t *header);
 
-/* Sets or clears QUERY_ACCEPTS_HIDDEN if @command can have it. Returns true if that has changed the
- * command. Releases before 0.7.0 reject the flag with KTH_ERR_FORMAT. */
-bool query_accept_hidden(struct buffer *command, bool accepts);
+/* Sets QUERY_ACCEPTS_HIDDEN if @command can have it. */
+void query_accept_hidden(struct buffer *command);
 
 /* Removes the contents of @job, and marks it. Its options then point into @memory. */
 void job_hide(struct kth_job *job, uint8_t memory[KTH_OPTIONS_MAX]);

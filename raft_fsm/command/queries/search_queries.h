@@ -85,8 +85,7 @@ struct error_row {
 void error_row_encode(struct buffer *to, const struct error_row *it);
 bool error_row_next(struct reader *from, struct error_row *row_out);
 
-/* QUERY_DEPENDENTS reports without a scan whether any scheduled job has dependencies, met or not. It
- * works at every feature level. A node of release 0.8.0 or older returns KTH_ERR_FORMAT. */
+/* QUERY_DEPENDENTS reports without a scan whether any scheduled job has dependencies, met or not. */
 struct query_dependents {
     struct slice queue; /* Empty for all of the client's queues. */
 };

@@ -1,7 +1,6 @@
 /* usage_queries.h - The query for the cluster's limits and what fills them. Included by command.h.
  *
- * QUERY_USAGE has no body, and works at every feature level. A node of release 0.5.0 or older
- * returns KTH_ERR_FORMAT. */
+ * QUERY_USAGE has no body. */
 #ifndef KTH_RAFT_FSM_COMMAND_QUERIES_USAGE_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_QUERIES_USAGE_QUERIES_H
 

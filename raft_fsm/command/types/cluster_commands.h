@@ -22,7 +22,7 @@ enum cluster_action {
     CLUSTER_SNAPSHOT = 5, /* Makes the leader take a snapshot now. */
     CLUSTER_STANDBY = 6,  /* Makes member `id` a non-voter that is not promoted automatically. */
     CLUSTER_VOTER = 7,    /* Makes member `id` a voter once it has caught up with the log. */
-    /* Like CLUSTER_ADD, but the new member is not promoted. Releases up to 0.4.0 reject this. */
+    /* Like CLUSTER_ADD, but the new member is not promoted. */
     CLUSTER_ADD_STANDBY = 8,
 };
 

@@ -107,7 +107,7 @@ void schedule_job_encode(struct buffer *to, const struct job_spec *job);
 void command_encode_schedule_name(struct buffer *to, uint16_t type, struct slice name);
 
 /* Encodes version 2 of QUERY_SCHEDULE, whose result has all options of the job template, for an
- * export. A release before 0.4.0 rejects it with KTH_ERR_VERSION. */
+ * export. */
 void command_encode_query_whole_schedule(struct buffer *to, struct slice name);
 
 /* --- results --- */

@@ -1,8 +1,8 @@
 /* session_commands.h - Control requests ("wishes") that tell a worker to quiet or stop. Included by
  * command.h.
  *
- * Control requests require feature level 2. A worker polls for them by periodically reopening its
- * session with version 2 of SESSION_OPEN, whose result includes the current request. */
+ * A worker polls for control requests by periodically reopening its session with version 2 of
+ * SESSION_OPEN, whose result includes the current request. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 
@@ -12,13 +12,8 @@
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"
 
-/* The version with control requests. Release 0.1.0 uses version 1. */
+/* The version with control requests. */
 #define SESSION_OPEN_VERSION 2u
-
-/* The error message to show when a 0.1.0 leader rejects the command as unknown. */
-#define SESSION_WISH_TOO_EARLY                                                            \
-    "the cluster is at feature level 1, which cannot quiet or stop workers; upgrade all " \
-    "nodes, then run kathikon cluster upgrade"
 
 enum session_wish {
     SESSION_WISH_NONE = 0,

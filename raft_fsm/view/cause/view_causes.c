@@ -12,10 +12,6 @@
 #include "raft_fsm/view/cause/worker_survey.h"
 #include "raft_fsm/view/view.h"
 
-/* Up to release 0.4.0, a worker without a handler snoozes the job at once, for this long. */
-#define OLDER_SNOOZE_MS 10000u
-#define AT_ONCE_MS      2000u
-
 /* The search for unknown tasks visits this many jobs per state, in one queue and in a whole page. */
 #define QUEUE_VISITS_MAX 2000u
 #define PAGE_VISITS_MAX  20000u
@@ -47,7 +43,6 @@ static struct cause_row delay_of(const struct job *job)
     } else if (last != NULL && last->event == KTH_EVENT_SNOOZED) {
         uint64_t delay_ms = job->available_ms - last->at_ms;
         row.cause = delay_ms == UNKNOWN_TASK_SNOOZE_MS ? CAUSE_UNKNOWN_TASK : CAUSE_SNOOZED;
-        row.count = delay_ms == OLDER_SNOOZE_MS && last->at_ms < job->started_ms + AT_ONCE_MS;
     }
     if (row.cause == CAUSE_UNKNOWN_TASK) row.name = job_worker(job);
     return row;

@@ -1,7 +1,6 @@
 /* filter_passes.h - Steps an HTTP action by filter through its passes, and selects its jobs.
  *
- * The passes of bulk_passes.h need feature level 8, because an older node would misread the pass in a
- * continuation token. Pass 0 stands for a single scan in list order, which every release supports. */
+ * bulk_passes.h defines the passes. Pass 0 stands for a single scan in list order. */
 #ifndef KTH_RPC_API_BULK_FILTER_PASSES_H
 #define KTH_RPC_API_BULK_FILTER_PASSES_H
 
@@ -13,9 +12,9 @@ bool filter_passes_verb(const struct job_action *action, enum bulk_verb *verb_ou
 /* Chooses the passes for the parsed @body. */
 void filter_passes_choose(const struct filter_body *body, enum bulk_verb verb);
 
-/* These three functions point the list at a pass. They return false if, respectively, the filter needs
- * a higher feature @level, the continuation token is invalid, or the action has ended. */
-bool filter_passes_start(const struct filter_body *body, uint64_t level);
+/* These three functions point the list at a pass. The last two return false if, respectively, the
+ * continuation token is invalid, or the action has ended. */
+void filter_passes_start(const struct filter_body *body);
 bool filter_passes_resume(const struct filter_body *body);
 bool filter_passes_next(const struct filter_body *body);
 

@@ -41,9 +41,8 @@ static bool put_rows(struct list *list, struct slice body, struct slice *cursor_
     for (uint16_t left = read_u16(&reader); left > 0; left--) {
         struct slice record = read_slice32(&reader);
         if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
-        /* The cluster returns the members of a batch unfiltered, and an older leader ignores labels. */
-        bool needs_check = !kth_id_is_zero(&list->jobs.batch) || list->jobs.by.matches_label;
-        if (needs_check && !job_may_match(&list->jobs.by, &job)) continue;
+        /* The cluster returns the members of a batch unfiltered. */
+        if (!kth_id_is_zero(&list->jobs.batch) && !job_may_match(&list->jobs.by, &job)) continue;
         if (list->take_job != NULL) {
             list->take_job(list, &job);
             continue;
@@ -67,13 +66,6 @@ static void encode_one(struct slice key, struct buffer *to)
     command_encode_query_export(to, &query);
 }
 
-static void encode_one_older(struct slice key, struct buffer *to)
-{
-    struct query_job query;
-    memcpy(query.id.bytes, key.data, sizeof query.id.bytes);
-    command_encode_query_job(to, &query);
-}
-
 static bool put_one(struct list *list, const struct call *call)
 {
     struct job_export export;
@@ -82,8 +74,7 @@ static bool put_one(struct list *list, const struct call *call)
            job_json(&list->out, &export.job, form, list->request->unpacked);
 }
 
-/* Encodes the query for one queue. Uses the oldest query type that supports the filter, so that
- * older leaders can serve it. */
+/* Encodes the query for one queue. Uses the simplest query type that supports the filter. */
 static void encode_jobs(const struct list *list, struct slice queue, struct slice cursor,
                         struct buffer *to)
 {
@@ -92,8 +83,6 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
     find.search.limit = list->limit;
     find.search.queue = queue;
     find.search.cursor = cursor;
-    /* An older leader implies a feature level at which `deep` and `by_type` have no effect. */
-    find.search.deep = filter->by.deep && !list->older;
     const struct query_jobs jobs = {
         .queue = queue,
         .state = filter->by.state,
@@ -106,8 +95,7 @@ static void encode_jobs(const struct list *list, struct slice queue, struct slic
                     filter->by.error.size > 0 || filter->by.group.size > 0 ||
                     filter->by.matches_label;
     if (list->take_error != NULL) {
-        command_encode_search(to, list->by_type && !list->older ? QUERY_ERROR_TYPES : QUERY_ERRORS,
-                              &find.search);
+        command_encode_search(to, list->by_type ? QUERY_ERROR_TYPES : QUERY_ERRORS, &find.search);
     } else if (needs_find_query(filter)) {
         command_encode_query_find(to, &find);
     } else if (searches) {
@@ -160,7 +148,6 @@ static const struct list_kind of_one = {.name = "jobs",
                                         .encode = encode_one_list,
                                         .decode = decode_rows,
                                         .encode_one = encode_one,
-                                        .encode_one_older = encode_one_older,
                                         .put_one = put_one};
 
 /* ---- Listing across all queues ----
@@ -269,7 +256,6 @@ static const struct list_kind of_all = {.name = "jobs",
                                         .encode = encode_all,
                                         .decode = decode_all,
                                         .encode_one = encode_one,
-                                        .encode_one_older = encode_one_older,
                                         .put_one = put_one};
 
 bool job_list_set(struct list *list, const struct job_filter *filter)

@@ -178,8 +178,7 @@ static void encode(struct list *list, struct buffer *to)
     if (kind->encode != NULL) {
         kind->encode(list, to);
     } else {
-        bool is_older = list->older && kind->older_query != 0;
-        command_encode_query_page(to, is_older ? kind->older_query : kind->query, &query);
+        command_encode_query_page(to, kind->query, &query);
     }
 }
 
@@ -201,10 +200,7 @@ static void on_result(struct api_request *request)
     struct list *list = request->list;
     const struct call *call = &request->upstream.call;
     enum list_step step = call->status == KTH_OK ? decode(list, call) : LIST_MALFORMED;
-    if (call->status == KTH_ERR_FORMAT && !list->older) {
-        list->older = true;
-        send_query(list);
-    } else if (step == LIST_AGAIN) {
+    if (step == LIST_AGAIN) {
         send_query(list);
     } else if (list->on_page != NULL) {
         list->on_page(list, step == LIST_PAGE && !list->failed);

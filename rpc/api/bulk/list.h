@@ -31,14 +31,10 @@ struct list_kind {
      * not support whole=true. */
     void (*encode_one)(struct slice key, struct buffer *to);
     bool (*put_one)(struct list *list, const struct call *call);
-    /* Replaces `encode_one` if the leader does not support its query. May be NULL. */
-    void (*encode_one_older)(struct slice key, struct buffer *to);
     /* A list without an `encode` function sends a query of type `query`, with a struct query_page.
-     * If the leader does not support that type, the list falls back to `older_query` (0 if there is
-     * none). The result is a u16 row count, the rows, and a slice16 cursor. `put_row` decodes and
-     * writes one row, and returns false if the row is malformed. */
+     * The result is a u16 row count, the rows, and a slice16 cursor. `put_row` decodes and writes
+     * one row, and returns false if the row is malformed. */
     uint16_t query;
-    uint16_t older_query;
     bool (*put_row)(struct list *list, struct reader *reader);
     /* Adds further keys to a page, after its rows. May be NULL. */
     void (*add_keys)(struct list *list);
@@ -56,7 +52,6 @@ struct list {
     uint32_t limit;
     struct slice cursor; /* Empty for the first page. */
     bool ended;          /* There are no rows after the cursor. */
-    bool older;          /* The leader rejected kind->query, so the list sends kind->older_query. */
     uint8_t cursor_bytes[CURSOR_BYTES_MAX];
     struct list_export *whole; /* NULL unless whole=true. */
     bool lines;

@@ -33,7 +33,6 @@ struct list_export {
     size_t round_size;          /* Number of rows that are being fetched together. */
     size_t open;                /* Calls still in flight. */
     const struct call *failure; /* The call that failed, or NULL. */
-    bool older;                 /* The leader rejected the query of `encode_one`. */
     struct call_slot slots[CALL_SLOTS];
 };
 
@@ -120,25 +119,8 @@ static bool put_rows(struct list_export *export)
 
 static void send_query(struct list_export *export);
 
-/* Returns true if the rows must be fetched again, with the query for an older leader. */
-static bool needs_older_query(const struct list_export *export)
-{
-    if (export->older || export->list->kind->encode_one_older == NULL) return false;
-    for (size_t i = 0; i < export->round_size; i++) {
-        enum kth_status status = export->slots[i].upstream.call.status;
-        if (status_is_unsupported(status)) return true;
-    }
-    return false;
-}
-
 static void advance(struct list_export *export)
 {
-    if (needs_older_query(export)) {
-        export->older = true;
-        export->next -= export->round_size;
-        send_query(export);
-        return;
-    }
     bool good = put_rows(export);
     if (good && list_export_has_more(export) && export->list->body.size < PIECE_BYTES) {
         send_query(export);
@@ -158,8 +140,6 @@ static void send_query(struct list_export *export)
 {
     struct api_request *request = export->list->request;
     const struct list_kind *kind = export->list->kind;
-    void (*encode)(struct slice, struct buffer *) =
-        export->older ? kind->encode_one_older : kind->encode_one;
     for (export->round_size = 0;
          export->round_size < export->concurrency && list_export_has_more(export);
          export->round_size++) {
@@ -168,7 +148,7 @@ static void send_query(struct list_export *export)
         struct call *call = &slot->upstream.call;
         call_reset(call);
         buffer_clear(&call->command);
-        encode(slice_of(key->bytes, key->size), &call->command);
+        kind->encode_one(slice_of(key->bytes, key->size), &call->command);
         call->stale = request->stale;
         if (api_call_parallel(request, &slot->upstream, slot, on_row)) {
             export->open++;

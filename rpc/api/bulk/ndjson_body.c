@@ -200,12 +200,12 @@ static bool is_line_error(enum kth_status status)
     return status != KTH_OK && problem_code(status) < 500;
 }
 
-/* Replaces the group's command with its fallback and returns true, if the rejection calls for it. */
+/* Replaces the group's command with its fallback and returns true, if the user lacks a permission. */
 static bool fall_back(struct ndjson_group *group)
 {
     struct call *call = &group->upstream.call;
-    bool is_unavailable = status_is_unsupported(call->status) || call->status == KTH_ERR_REFUSED;
-    if (!is_unavailable || group->forbids_fallback || group->fallback.size == 0) return false;
+    if (call->status != KTH_ERR_REFUSED || group->forbids_fallback || group->fallback.size == 0)
+        return false;
     const struct buffer rejected = call->command;
     call->command = group->fallback;
     group->fallback = rejected;

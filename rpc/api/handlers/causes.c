@@ -1,6 +1,4 @@
-/* causes.c - GET /v1/jobs/{id}/cause and GET /v1/causes, which explain why jobs wait.
- *
- * A leader of release 0.4.0 or older lacks both queries, so this node then uses its own state. */
+/* causes.c - GET /v1/jobs/{id}/cause and GET /v1/causes, which explain why jobs wait. */
 #include "raft_fsm/command/command.h"
 #include "rpc/api/bulk/list.h"
 #include "rpc/api/routes.h"
@@ -26,12 +24,6 @@ static bool put_cause(struct json_out *out, struct reader *reader)
 static void on_cause(struct api_request *request)
 {
     struct reader reader;
-    if (status_is_unsupported(request->upstream.call.status) && !request->stale) {
-        request->stale = true;
-        job_cause(request);
-        return;
-    }
-    if (api_reject_if_call_failed(request)) return;
     reader_init(&reader, request->upstream.call.body);
     bool good = put_cause(api_out(request), &reader) && reader_done(&reader);
     api_respond_if_valid(request, 200, good);
@@ -43,7 +35,6 @@ void job_cause(struct api_request *request)
     const struct query_cause query = {.id = api_id(request, 0, &fault)};
     if (api_reject_if_invalid(request, &fault)) return;
     command_encode_query_cause(api_command(request), &query);
-    request->handles_errors = true;
     api_call(request, on_cause);
 }
 
@@ -56,11 +47,10 @@ static struct query_causes query_of(const struct list *list)
 static void encode_causes(struct list *list, struct buffer *to)
 {
     const struct query_causes query = query_of(list);
-    if (list->older) list->request->stale = true;
     command_encode_query_causes(to, &query);
 }
 
-/* Always reads this node's state, because the leader knows no more and may run an older release. */
+/* Always reads this node's state, because the leader knows no more. */
 static void encode_unknown_tasks(struct list *list, struct buffer *to)
 {
     const struct query_causes query = query_of(list);

@@ -178,13 +178,6 @@ static void on_usage(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
     struct usage_result usage;
-    if (call->status == KTH_ERR_FORMAT) {
-        api_reject(request, KTH_ERR_VERSION, NULL,
-                   "the leader runs a release before 0.6.0, which does not report its usage: "
-                   "upgrade the leader, or add stale=true to ask this node");
-        return;
-    }
-    if (api_reject_if_call_failed(request)) return;
     if (api_reject_if_bad_result(request, usage_result_decode(call->body, &usage))) return;
     usage_json(api_object(request), &usage);
     api_respond_object(request, 200);
@@ -192,7 +185,6 @@ static void on_usage(struct api_request *request)
 
 void cluster_usage(struct api_request *request)
 {
-    request->handles_errors = true;
     command_encode_query_plain(api_command(request), QUERY_USAGE);
     api_call(request, on_usage);
 }

@@ -216,9 +216,7 @@ static void on_result(struct call *call)
     if (command_is_write(type) && (is_good || problem_code(call->status) == 504)) {
         run->has_written = true;
     }
-    if (call->status == KTH_ERR_FORMAT) {
-        fail(slot, KTH_ERR_VERSION, NULL, API_LEADER_BEFORE_0_5);
-    } else if (!is_good) {
+    if (!is_good) {
         fail(slot, call->status, NULL, call->message);
     } else if (!take_result(slot, type, call)) {
         fail(slot, KTH_ERR_CORRUPT, NULL, "the node's internal response is malformed");

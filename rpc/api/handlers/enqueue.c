@@ -9,7 +9,6 @@ static void put_enqueued(struct json_out *out, const struct kth_id *id,
                          const struct item_result *item)
 {
     json_open_object(out);
-    /* Below feature level 4, the result has no id. */
     json_add_id(out, "id", kth_id_is_zero(&item->id) ? id : &item->id);
     json_add_text(out, "state",
                   slice_text(item->state == 0 ? "gone" : kth_job_state_text(item->state)));

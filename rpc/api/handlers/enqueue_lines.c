@@ -41,7 +41,7 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
     return true;
 }
 
-/* Adds a job to an IMPORT, which needs feature level 4 and the `cluster` permission. The fallback
+/* Adds a job to an IMPORT, which needs the `cluster` permission. The fallback
  * enqueues the job again. A job from a cluster that this one replaced has no fallback, because an
  * enqueue cannot tell whether the job has run here already. A finished job has no fallback either. */
 static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,

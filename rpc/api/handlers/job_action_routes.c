@@ -145,7 +145,7 @@ static void slot_next(struct call_slot *slot)
         buffer_clear(&request->texts);
         job_action_encode(bulk->action, bulk->rows[slot->row], &row, command, &fault);
         slot->shown = row.shown;
-        (void)command_set_strict(command, job->is_strict);
+        command_set_strict(command, job->is_strict);
         call_sequence_add_action(&request->sequence, &slot->upstream.call,
                                  bulk->lacks_groups ? 1 : job->group, job->wave);
         if (fault.status == KTH_OK &&
@@ -180,12 +180,6 @@ static void on_lookup(struct call *call)
     struct bulk_action *bulk = slot->bulk;
     struct kth_job job;
     node_conn_finished(&slot->upstream);
-    if (call->type == QUERY_JOB_ROW && status_is_unsupported(call->status)) {
-        /* Before release 0.5, a leader returns a job only together with its arguments. */
-        command_encode_query_job(node_conn_reset(&slot->upstream),
-                                 &(struct query_job){.id = slot->shown});
-        if (api_call_parallel(bulk->request, &slot->upstream, slot, on_lookup)) return;
-    }
     api_note_progress(bulk->request, call);
     if (call->status == KTH_OK &&
         kth_job_decode(call->body.data, call->body.size, &job) == KTH_OK) {
@@ -211,7 +205,6 @@ static void look_up_next(struct call_slot *slot)
         job_action_encode(bulk->action, bulk->rows[slot->row], &row, command, &fault);
         if (fault.status != KTH_OK || !call_sequence_sets_order(buffer_slice(command))) continue;
         buffer_clear(command);
-        slot->shown = row.job;
         slot->upstream.call.accepts_hidden = true;
         command_encode_query_job_row(command, &(struct query_job_row){.id = row.job});
         if (api_call_parallel(bulk->request, &slot->upstream, slot, on_lookup)) {

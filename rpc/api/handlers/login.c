@@ -31,12 +31,11 @@ static void respond_user(struct api_request *request, struct slice name, struct 
     api_respond_object(request, 200);
 }
 
-/* Responds for a caller who has all permissions but is not a stored user. Such a caller is either a
- * node, or any client of a cluster that does not support users. */
-static void respond_admin(struct api_request *request, const char *name)
+/* Responds for a node, which has all permissions but is not a stored user. */
+static void respond_node(struct api_request *request)
 {
     static const uint8_t all[] = {COMMAND_VERB_CLUSTER, 0};
-    respond_user(request, slice_text(name), slice_of(all, sizeof all), NULL);
+    respond_user(request, slice_text("node"), slice_of(all, sizeof all), NULL);
 }
 
 static struct self self_of(const struct api_client *api_client)
@@ -70,13 +69,6 @@ static void on_users(struct api_request *request)
     struct self self = self_of(request->api_client);
     struct reader reader;
     struct user_row row;
-    request->handles_errors = false;
-    if (status_is_unsupported(call->status)) {
-        /* The cluster runs release 0.1.0, which has no users. */
-        respond_admin(request, USER_ANONYMOUS);
-        return;
-    }
-    if (api_reject_if_call_failed(request)) return;
     reader_init(&reader, call->body);
     for (uint16_t left = read_u16(&reader); left > 0 && user_row_next(&reader, &row); left--) {
         const struct user_token_row *token = find_token(&row, self.token);
@@ -90,7 +82,7 @@ static void on_users(struct api_request *request)
     } else if (cursor.size > 0) {
         send_query(request, cursor);
     } else if (self.token == 0 && self.name.size == 0) {
-        respond_admin(request, "node");
+        respond_node(request);
     } else {
         api_reject(
             request, KTH_ERR_UNAVAILABLE, NULL,
@@ -108,7 +100,6 @@ static void send_query(struct api_request *request, struct slice cursor)
     }
     /* Copy the cursor, because it points into the previous result. */
     if (cursor.size > 0) memcpy(name, cursor.data, cursor.size);
-    request->handles_errors = true;
     struct buffer *command = api_command(request);
     command_encode_query_page(command, QUERY_USERS, &query);
     command_allow_all_verbs(command);

@@ -29,11 +29,6 @@ static void encode_facts(struct slice name, struct buffer *to)
     command_encode_query_queue_facts(to, &(struct query_queue_facts){.queue = name});
 }
 
-static void encode_queue(struct slice name, struct buffer *to)
-{
-    command_encode_queue_name(to, QUERY_QUEUE, &(struct command_queue_name){.queue = name});
-}
-
 /* Decodes a result that describes a queue, with or without its attributes. */
 static enum kth_status facts_decode(struct slice body, struct queue_facts *facts_out)
 {
@@ -45,7 +40,7 @@ static enum kth_status facts_decode(struct slice body, struct queue_facts *facts
 static bool put_one(struct list *list, const struct call *call)
 {
     struct queue_facts facts;
-    if (facts_decode(call->body, &facts) != KTH_OK) return false;
+    if (queue_facts_decode(call->body, &facts) != KTH_OK) return false;
     queue_json(&list->out, &facts, NULL);
     return true;
 }
@@ -54,7 +49,6 @@ static const struct list_kind queues = {.name = "queues",
                                         .query = QUERY_QUEUES,
                                         .put_row = put_row,
                                         .encode_one = encode_facts,
-                                        .encode_one_older = encode_queue,
                                         .put_one = put_one};
 
 void queues_list(struct api_request *request)
@@ -78,75 +72,56 @@ static void on_queue(struct api_request *request)
     respond_queue(request, request->upstream.call.body, NULL);
 }
 
-/* A result that is kept while further queries run. */
-struct saved_result {
+/* The result of QUERY_PAUSE, which is kept while the next query runs. */
+struct saved_pause {
     size_t size;
-    uint8_t bytes[KTH_QUEUE_NAME_MAX + 256];
+    uint8_t bytes[KTH_USER_NAME_MAX + KTH_PAUSE_REASON_MAX + 64];
 };
 
-struct saved_queue {
-    struct saved_result queue;
-    struct saved_result pause;
-};
-
-static void save(struct saved_result *saved, const struct call *call)
+static void on_paused_queue(struct api_request *request)
 {
-    saved->size =
-        call->status == KTH_OK && call->body.size <= sizeof saved->bytes ? call->body.size : 0;
-    if (saved->size > 0) memcpy(saved->bytes, call->body.data, saved->size);
-}
-
-static void on_facts(struct api_request *request)
-{
-    const struct saved_queue *saved = request->handler_state;
-    const struct call *call = &request->upstream.call;
+    const struct saved_pause *saved = request->handler_state;
     struct pause_result pause = {.since_ms = 0};
-    if (!status_is_unsupported(call->status) && api_reject_if_call_failed(request)) return;
-    (void)pause_result_decode(slice_of(saved->pause.bytes, saved->pause.size), &pause);
-    respond_queue(request,
-                  call->status == KTH_OK ? call->body
-                                         : slice_of(saved->queue.bytes, saved->queue.size),
-                  pause.since_ms > 0 ? &pause : NULL);
+    (void)pause_result_decode(slice_of(saved->bytes, saved->size), &pause);
+    respond_queue(request, request->upstream.call.body, pause.since_ms > 0 ? &pause : NULL);
 }
 
-static void fetch_facts(struct api_request *request)
-{
-    encode_facts(request->names[0], api_command(request));
-    api_call(request, on_facts);
-}
-
-/* The response omits the pause details if the leader is too old to provide them. */
 static void on_pause(struct api_request *request)
 {
-    struct saved_queue *saved = request->handler_state;
-    save(&saved->pause, &request->upstream.call);
-    fetch_facts(request);
+    const struct slice body = request->upstream.call.body;
+    struct saved_pause saved = {.size = body.size};
+    if (body.size == 0 || body.size > sizeof saved.bytes) {
+        api_reject_bad_result(request);
+        return;
+    }
+    memcpy(saved.bytes, body.data, body.size);
+    if (!api_state_copy(request, &saved, sizeof saved)) return;
+    encode_facts(request->names[0], api_command(request));
+    api_call(request, on_paused_queue);
 }
 
 static void on_shown(struct api_request *request)
 {
+    const struct command_queue_name name = {.queue = request->names[0]};
     struct queue_result queue;
-    struct saved_queue saved = {.pause = {.size = 0}};
     if (api_reject_if_bad_result(request,
                                  queue_result_decode(request->upstream.call.body, &queue))) {
         return;
     }
-    save(&saved.queue, &request->upstream.call);
-    if (!api_state_copy(request, &saved, sizeof saved)) return;
-    request->handles_errors = true;
     if (queue.settings.paused == 0) {
-        fetch_facts(request);
-        return;
+        encode_facts(name.queue, api_command(request));
+        api_call(request, on_queue);
+    } else {
+        command_encode_queue_name(api_command(request), QUERY_PAUSE, &name);
+        api_call(request, on_pause);
     }
-    const struct command_queue_name name = {.queue = request->names[0]};
-    command_encode_queue_name(api_command(request), QUERY_PAUSE, &name);
-    api_call(request, on_pause);
 }
 
 /* Starts with QUERY_QUEUE, because that query requires the `monitor` permission. */
 void queue_show(struct api_request *request)
 {
-    encode_queue(request->names[0], api_command(request));
+    const struct command_queue_name name = {.queue = request->names[0]};
+    command_encode_queue_name(api_command(request), QUERY_QUEUE, &name);
     api_call(request, on_shown);
 }
 
@@ -166,7 +141,7 @@ static void on_before(struct api_request *request)
     struct queue_facts before = {.attributes = {.revision = 0}};
     if (call->status != KTH_ERR_NOT_FOUND && api_reject_if_call_failed(request)) return;
     if (call->status == KTH_OK &&
-        api_reject_if_bad_result(request, facts_decode(call->body, &before))) {
+        api_reject_if_bad_result(request, queue_facts_decode(call->body, &before))) {
         return;
     }
     struct command_queue_attributes set = {.queue = request->names[0],
@@ -184,45 +159,14 @@ static void on_before(struct api_request *request)
     api_call(request, on_queue);
 }
 
-static void on_facts_before(struct api_request *request)
-{
-    if (!status_is_unsupported(request->upstream.call.status)) {
-        on_before(request);
-        return;
-    }
-    encode_queue(request->names[0], api_command(request));
-    api_call(request, on_before);
-}
-
 void queue_set(struct api_request *request)
 {
     request->handles_errors = true;
     encode_facts(request->names[0], api_command(request));
-    api_call(request, on_facts_before);
+    api_call(request, on_before);
 }
 
 /* ---- Pause and resume ---- */
-
-static void set_paused(struct api_request *request, bool paused)
-{
-    const struct command_queue_set set = {
-        .queue = request->names[0], .mask = KTH_QUEUE_PAUSED, .settings = {.paused = paused}};
-    command_encode_queue_set(api_command(request), &set);
-    api_call(request, on_queue);
-}
-
-/* Handles the result of a pause command. Repeats the command without a reason if the cluster is
- * below feature level 3 or the leader is too old to support reasons. */
-static void on_paused(struct api_request *request)
-{
-    const struct call *call = &request->upstream.call;
-    request->handles_errors = false;
-    if (status_is_unsupported(call->status)) {
-        set_paused(request, true);
-    } else if (!api_reject_if_call_failed(request)) {
-        on_queue(request);
-    }
-}
 
 void queue_pause(struct api_request *request)
 {
@@ -233,12 +177,13 @@ void queue_pause(struct api_request *request)
     const struct command_queue_pause pause = {
         .queue = request->names[0], .reason = field_text(&fields, 0, KTH_PAUSE_REASON_MAX)};
     if (api_reject_if_invalid(request, &fields.fault)) return;
-    request->handles_errors = true;
     command_encode_queue_pause(api_command(request), &pause);
-    api_call(request, on_paused);
+    api_call(request, on_queue);
 }
 
 void queue_resume(struct api_request *request)
 {
-    set_paused(request, false);
+    const struct command_queue_set set = {.queue = request->names[0], .mask = KTH_QUEUE_PAUSED};
+    command_encode_queue_set(api_command(request), &set);
+    api_call(request, on_queue);
 }

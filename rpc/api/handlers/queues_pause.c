@@ -25,7 +25,6 @@ struct call_slot {
 struct bulk_pause {
     struct api_request *request;
     bool paused;
-    bool no_reasons;     /* The leader does not support pause reasons; see queues.c. */
     struct slice reason; /* Points into `reason_bytes`. */
     uint32_t done;
     uint32_t open;              /* Calls in flight. */
@@ -104,12 +103,11 @@ static void slot_send(struct call_slot *slot)
     struct buffer *command = node_conn_reset(&slot->upstream);
     const struct slice queue = slice_of(slot->name, slot->name_size);
     const struct command_queue_pause pause = {.queue = queue, .reason = bulk->reason};
-    const struct command_queue_set set = {
-        .queue = queue, .mask = KTH_QUEUE_PAUSED, .settings = {.paused = bulk->paused}};
-    if (bulk->paused && !bulk->no_reasons) {
+    const struct command_queue_set resume = {.queue = queue, .mask = KTH_QUEUE_PAUSED};
+    if (bulk->paused) {
         command_encode_queue_pause(command, &pause);
     } else {
-        command_encode_queue_set(command, &set);
+        command_encode_queue_set(command, &resume);
     }
     if (api_call_parallel(bulk->request, &slot->upstream, slot, on_slot_done)) {
         bulk->open++;
@@ -132,15 +130,11 @@ static void on_slot_done(struct call *call)
 {
     struct call_slot *slot = call->owner;
     struct bulk_pause *bulk = slot->bulk;
-    bool is_older = status_is_unsupported(call->status);
     node_conn_finished(&slot->upstream);
     bulk->open--;
     if (call->status == KTH_OK) {
         bulk->done++;
         slot_next(slot);
-    } else if (is_older && command_type_peek(buffer_slice(&call->command)) == COMMAND_QUEUE_PAUSE) {
-        bulk->no_reasons = true;
-        slot_send(slot);
     } else if (bulk->failure == NULL) {
         bulk->failure = call;
     }

@@ -72,11 +72,6 @@ static void encode_one(struct slice key, struct buffer *to)
     command_encode_query_whole_schedule(to, key);
 }
 
-static void encode_one_older(struct slice key, struct buffer *to)
-{
-    command_encode_schedule_name(to, QUERY_SCHEDULE, key);
-}
-
 static bool put_one(struct list *list, const struct call *call)
 {
     struct reader reader;
@@ -95,7 +90,6 @@ static const struct list_kind schedules = {.name = "schedules",
                                            .query = QUERY_SCHEDULES,
                                            .put_row = put_row,
                                            .encode_one = encode_one,
-                                           .encode_one_older = encode_one_older,
                                            .put_one = put_one};
 
 void schedules_list(struct api_request *request)
@@ -115,26 +109,13 @@ static void on_schedule(struct api_request *request)
     api_respond_if_valid(request, 200, good);
 }
 
-/* Repeats the query in its first version if the leader is too old to return all job options. */
-static void on_whole_schedule(struct api_request *request)
-{
-    request->handles_errors = false;
-    if (request->upstream.call.status == KTH_ERR_VERSION) {
-        encode_one_older(request->names[0], api_command(request));
-        api_call(request, on_schedule);
-    } else if (!api_reject_if_call_failed(request)) {
-        on_schedule(request);
-    }
-}
-
 void schedule_show(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     api_payloads(request, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
     encode_one(request->names[0], api_command(request));
-    request->handles_errors = true;
-    api_call(request, on_whole_schedule);
+    api_call(request, on_schedule);
 }
 
 /* ---- Create and update ---- */

@@ -166,8 +166,6 @@ static void on_found(struct api_request *request)
     const struct call *call = &request->upstream.call;
     if (call->status == KTH_ERR_NOT_FOUND) {
         search->state = KTH_JOB_STATE_COUNT; /* The queue was just deleted. */
-    } else if (call->status == KTH_ERR_FORMAT && search->filter.by.deep) {
-        search->filter.by.deep = false; /* The leader is older, so the flag has no effect yet. */
     } else if (call->status != KTH_OK) {
         api_reject(request, call->status, NULL, call->message);
         return;

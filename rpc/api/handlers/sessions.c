@@ -25,8 +25,7 @@ static bool put_row(struct list *list, struct reader *reader)
 {
     struct session_row row;
     struct json_out *out = &list->out;
-    bool good = list->older ? session_row_next(reader, &row) : worker_row_next(reader, &row);
-    if (!good) return false;
+    if (!session_row_next(reader, &row)) return false;
     json_open_object(out);
     json_add_id(out, "id", &row.id);
     json_add_u64(out, "number", row.number);
@@ -42,7 +41,7 @@ static bool put_row(struct list *list, struct reader *reader)
 }
 
 static const struct list_kind sessions = {
-    .name = "sessions", .query = QUERY_WORKERS, .older_query = QUERY_SESSIONS, .put_row = put_row};
+    .name = "sessions", .query = QUERY_WORKERS, .put_row = put_row};
 
 void sessions_list(struct api_request *request)
 {
@@ -54,12 +53,9 @@ void sessions_list(struct api_request *request)
 static void on_claimers(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
-    /* An older leader does not record which queues each session claims from. */
-    bool is_old_leader = call->status == KTH_ERR_FORMAT;
     struct reader reader;
     struct claimer_row row;
-    if (!is_old_leader && api_reject_if_call_failed(request)) return;
-    reader_init(&reader, is_old_leader ? slice_of(NULL, 0) : call->body);
+    reader_init(&reader, call->body);
     struct json_out *out = api_object(request);
     json_add_array(out, "queues");
     for (uint16_t left = read_u16(&reader); left > 0 && claimer_row_next(&reader, &row); left--) {
@@ -73,7 +69,7 @@ static void on_claimers(struct api_request *request)
     json_add_bool(out, "complete", read_u8(&reader) != 0);
     api_put_cursor(out, read_slice16(&reader));
     json_close_object(out);
-    api_respond_if_valid(request, 200, is_old_leader || reader_done(&reader));
+    api_respond_if_valid(request, 200, reader_done(&reader));
 }
 
 void sessions_list_queues(struct api_request *request)
@@ -83,7 +79,6 @@ void sessions_list_queues(struct api_request *request)
     api_page(request, &page.limit, &page.cursor, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
     command_encode_query_page(api_command(request), QUERY_CLAIMERS, &page);
-    request->handles_errors = true;
     api_call(request, on_claimers);
 }
 
@@ -96,20 +91,12 @@ static void respond_number(struct api_request *request, const char *key, uint64_
     api_respond_object(request, 200);
 }
 
-static void send_open(struct api_request *request, uint8_t version);
-
 static void on_open(struct api_request *request)
 {
     struct session_opened opened;
     const struct call *call = &request->upstream.call;
-    uint8_t version = request->handles_errors ? SESSION_OPEN_VERSION : 1;
-    /* Feature level 1 does not support control requests (quiet and stop). */
-    if (call->status == KTH_ERR_VERSION) {
-        send_open(request, 1);
-        return;
-    }
-    if (api_reject_if_call_failed(request)) return;
-    if (api_reject_if_bad_result(request, session_opened_decode(call->body, version, &opened))) {
+    if (api_reject_if_bad_result(
+            request, session_opened_decode(call->body, SESSION_OPEN_VERSION, &opened))) {
         return;
     }
     struct json_out *out = api_object(request);
@@ -127,7 +114,7 @@ static uint64_t process_of(const struct api_request *request)
     return is_valid ? strtoull(text, NULL, 16) : 0;
 }
 
-static void send_open(struct api_request *request, uint8_t version)
+void session_open(struct api_request *request)
 {
     enum { NAME, HOST, PID, TTL, KEYS };
     _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
@@ -141,18 +128,12 @@ static void send_open(struct api_request *request, uint8_t version)
         .pid = (uint32_t)field_number(&fields, PID, 0, UINT32_MAX, 0),
         .ttl_ms =
             (uint32_t)field_number(&fields, TTL, KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX, 0),
-        .version = version,
+        .version = SESSION_OPEN_VERSION,
         .process = process_of(request),
     };
     if (api_reject_if_invalid(request, &fields.fault)) return;
     command_encode_session_open(api_command(request), &open);
-    request->handles_errors = version == SESSION_OPEN_VERSION;
     api_call(request, on_open);
-}
-
-void session_open(struct api_request *request)
-{
-    send_open(request, SESSION_OPEN_VERSION);
 }
 
 static void on_heartbeat(struct api_request *request)
@@ -205,11 +186,6 @@ static void on_wish(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
     uint8_t wish = SESSION_WISH_NONE;
-    if (call->status == KTH_ERR_FORMAT) {
-        api_reject(request, KTH_ERR_VERSION, NULL, SESSION_WISH_TOO_EARLY);
-        return;
-    }
-    if (api_reject_if_call_failed(request)) return;
     if (api_reject_if_bad_result(request, session_wish_result_decode(call->body, &wish))) return;
     struct json_out *out = api_object(request);
     put_wish(out, wish);
@@ -225,7 +201,6 @@ static void send_control_request(struct api_request *request, uint8_t wish)
     };
     if (api_reject_if_invalid(request, &fault)) return;
     command_encode_session_wish(api_command(request), &command);
-    request->handles_errors = true;
     api_call(request, on_wish);
 }
 

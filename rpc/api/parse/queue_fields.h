@@ -15,8 +15,8 @@ void queue_settings_read(struct slice object, struct buffer *texts,
 bool queue_read_exported(struct slice object, struct buffer *texts,
                          struct command_queue_attributes *set_out, struct field_error *fault);
 
-/* Appends the command for @set. That is a QUEUE_SET, which every feature level has, unless @set
- * changes attributes or has a revision, which shows that the queue has attributes. */
+/* Appends the command for @set. That is a QUEUE_SET, unless @set changes attributes or has a
+ * revision, which shows that the queue has attributes. */
 void queue_change_encode(struct buffer *to, const struct command_queue_attributes *set);
 
 #endif

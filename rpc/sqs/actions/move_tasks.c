@@ -56,8 +56,6 @@ static void on_added(struct sqs_request *request)
 {
     if (sqs_result(request)->status == KTH_ERR_CONFLICT) {
         sqs_query_queue(request, request->queue, on_source_to_start);
-    } else if (sqs_result(request)->status == KTH_ERR_VERSION) {
-        sqs_reject_level_4(request, "move tasks");
     } else if (!sqs_reject_if_call_failed(request)) {
         sqs_mover_start(request);
     }

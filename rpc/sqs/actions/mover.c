@@ -12,8 +12,7 @@
 #define MOVERS_MAX 100u
 #define ROUND_MS   1000u
 #define HOURS_MAX  36u /* As at Amazon. */
-/* The rest between rounds gives a user the time to stop a mistaken task. Below feature level 6, it
- * also lets the deletion of a destination end before it has removed the task's whole backlog. */
+/* The rest between rounds gives a user the time to stop a mistaken task. */
 #define REST_MS 500u
 
 static const uint8_t states[] = {REDRIVE_STATES};
@@ -128,8 +127,7 @@ static void on_moved(struct sqs_request *request)
         for (size_t i = 0; i < mover->listed; i++) {
             count_move(mover, action_result_next(&results));
         }
-    } else if (is_list &&
-               (status_is_unsupported(call->status) || call->status == KTH_ERR_REFUSED)) {
+    } else if (is_list && (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_REFUSED)) {
         mover->sends_singly = true;
     } else {
         count_move(mover, (struct result_header){.status = call->status,

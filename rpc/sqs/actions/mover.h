@@ -1,7 +1,7 @@
 /* mover.h - Runs a move task on the node that has started it, with the permissions of its user.
  *
  * The mover works in rounds of at most a second. A round lists the next page of the queue if necessary,
- * updates the task's record, and moves the listed messages in order (singly below feature level 6).
+ * updates the task's record, and moves the listed messages in order.
  * The mover stops once the record is no longer running. Only the mover marks a task as completed. */
 #ifndef KTH_RPC_SQS_ACTIONS_MOVER_H
 #define KTH_RPC_SQS_ACTIONS_MOVER_H

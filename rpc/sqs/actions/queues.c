@@ -78,7 +78,6 @@ struct change {
     const struct sqs_value *removed_tags;
     bool creates;
     bool is_optional; /* CreateQueue has found the queue, and was asked to set nothing. */
-    bool is_level_4;  /* The cluster has rejected the stored form of level 5. */
 };
 
 static struct change *change_of(const struct sqs_request *request)
@@ -97,17 +96,11 @@ static void read_queue(struct sqs_request *request);
 
 static void on_written(struct sqs_request *request)
 {
-    struct change *change = change_of(request);
+    const struct change *change = change_of(request);
     enum kth_status status = sqs_result(request)->status;
     request->sqs->cache.generation++;
     if (status == KTH_ERR_CONFLICT) {
         read_queue(request);
-    } else if (status == KTH_ERR_VERSION && !change->is_level_4) {
-        change->is_level_4 = true;
-        read_queue(request);
-    } else if (status == KTH_ERR_VERSION &&
-               command_min_level(buffer_slice(&sqs_result(request)->command)) > 4) {
-        sqs_reject_level_4(request, "SqsManagedSseEnabled and a limited RedriveAllowPolicy");
     } else if (status == KTH_ERR_REFUSED && change->is_optional) {
         respond_url(request);
     } else if (!sqs_reject_if_call_failed(request)) {
@@ -126,7 +119,6 @@ static void write_queue(struct sqs_request *request, const struct queue_facts *f
     if (sqs_is_unused(facts) && (change_of(request)->creates || queue_settings_are_default(old))) {
         sqs_set_behavior(old, &command);
     }
-    if (change_of(request)->is_level_4) sqs_queue_lower(queue);
     /* Sending the rule takes a permission on its target, so an unchanged rule is left out. */
     if (queue->dead_letter_after != facts->attributes.dead_letter_after ||
         !slice_equal(target, facts->attributes.dead_letter_queue)) {

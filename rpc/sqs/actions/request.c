@@ -70,13 +70,6 @@ void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
     sqs_call(request, then);
 }
 
-void sqs_reject_level_4(struct sqs_request *request, const char *what)
-{
-    sqs_fail(&request->error, SQS_UNSUPPORTED,
-             "%s need feature level 5; upgrade all nodes, then run kathikon cluster upgrade", what);
-    sqs_reject(request);
-}
-
 static void reject_missing_queue(struct sqs_request *request)
 {
     sqs_fail(&request->error, SQS_NO_QUEUE,

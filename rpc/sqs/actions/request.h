@@ -101,9 +101,6 @@ void sqs_store_queue(struct sqs_request *request, const struct sqs_queue *queue,
                      struct command_queue_attributes *command,
                      void (*then)(struct sqs_request *request));
 
-/* Rejects a request whose sqs_store_queue() has failed with KTH_ERR_VERSION. @what is a plural. */
-void sqs_reject_level_4(struct sqs_request *request, const char *what);
-
 /* Rejects the request and returns true if request->queue cannot be the name of an SQS queue. */
 bool sqs_reject_if_no_queue_name(struct sqs_request *request);
 

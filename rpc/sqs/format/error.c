@@ -28,15 +28,10 @@ bool sqs_fail(struct sqs_error *err, enum sqs_code code, const char *format, ...
 
 bool sqs_fail_status(struct sqs_error *err, enum kth_status status, struct slice message)
 {
-    /* A node of an earlier release reports an unknown command as KTH_ERR_FORMAT. */
-    if (status_is_unsupported(status)) {
-        return sqs_fail(err, SQS_UNSUPPORTED,
-                        "the SQS API needs feature level 4; upgrade all nodes, then run kathikon "
-                        "cluster upgrade");
-    }
     enum sqs_code code = SQS_UNAVAILABLE;
     if (status == KTH_ERR_INVALID || status == KTH_ERR_TOO_LARGE) code = SQS_INVALID_VALUE;
     if (status == KTH_ERR_REFUSED) code = SQS_DENIED;
+    if (status == KTH_ERR_VERSION) code = SQS_UNSUPPORTED;
     if (message.size == 0) message = slice_text(kth_status_text(status));
     return sqs_fail(err, code, "%.*s", (int)message.size, (const char *)message.data);
 }

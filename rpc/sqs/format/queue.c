@@ -6,7 +6,6 @@
 #include "rpc/json/json_read.h"
 
 #define ALLOW_POLICY "RedriveAllowPolicy"
-#define ALLOW_ALL    "{\"redrivePermission\":\"allowAll\"}"
 #define ENCRYPTED    "SqsManagedSseEnabled"
 
 /* A setting is a number in a range, or a choice between two words. */
@@ -374,22 +373,6 @@ bool sqs_queue_init(struct sqs_queue *queue, struct slice name,
 void sqs_queue_release(struct sqs_queue *queue)
 {
     sqs_document_release(&queue->stored);
-}
-
-bool sqs_queue_needs_level_5(const struct sqs_queue *queue)
-{
-    const struct slice policy = queue->allow_policy.json;
-    return queue->has_retention || queue->is_encrypted || queue->moves.count > 0 ||
-           (policy.size > 0 && !sqs_equals(policy, ALLOW_ALL));
-}
-
-void sqs_queue_lower(struct sqs_queue *queue)
-{
-    struct sqs_allow_policy *policy = &queue->allow_policy;
-    /* A period that was stored at level 4 would remove messages when the level is raised. */
-    queue->has_retention = false;
-    queue->moves.count = 0;
-    if (policy->json.size > 0 && !policy->is_limited) policy->json = slice_text(ALLOW_ALL);
 }
 
 void sqs_queue_encode(const struct sqs_queue *queue, struct buffer *to)

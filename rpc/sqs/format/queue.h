@@ -72,12 +72,6 @@ bool sqs_queue_init(struct sqs_queue *queue, struct slice name,
                     const struct queue_attributes *stored, struct sqs_error *err);
 void sqs_queue_release(struct sqs_queue *queue);
 
-/* Returns true if a node of release 0.4.0 would ignore or drop a part of @queue. */
-bool sqs_queue_needs_level_5(const struct sqs_queue *queue);
-
-/* Changes @queue to the form of that release, as far as its attributes then read the same. */
-void sqs_queue_lower(struct sqs_queue *queue);
-
 /* Appends the JSON that the cluster stores for @queue. */
 void sqs_queue_encode(const struct sqs_queue *queue, struct buffer *to);
 

@@ -41,8 +41,7 @@ void sqs_queue_encode_command(const struct sqs_queue *queue,
     /* One byte too many is enough for the node to reject the command and name the limit. */
     command->attributes.data =
         slice_of(data.data, data.size > QUEUE_DATA_MAX ? QUEUE_DATA_MAX + 1 : data.size);
-    (sqs_queue_needs_level_5(queue) ? command_encode_queue_data_2
-                                    : command_encode_queue_attributes)(encoded, command);
+    command_encode_queue_attributes(encoded, command);
     encoded->failed = encoded->failed || data.failed;
     buffer_release(&data);
 }

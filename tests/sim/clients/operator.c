@@ -77,7 +77,7 @@ static void list(struct actor *actor)
         command_encode_query_page(to, type, &page);
         break;
     case 2:
-        type = QUERY_SESSIONS;
+        type = QUERY_WORKERS;
         command_encode_query_page(to, type, &page);
         break;
     default: command_encode_query_plain(to, type); break;

@@ -144,15 +144,10 @@ TEST(a_delay_is_told_apart_from_an_unknown_task)
     (void)fx_snooze(fx, 7, fx_claim_one(fx, WORKER, 7), UNKNOWN_TASK_SNOOZE_MS);
     assert_int_equal(why(7).cause, CAUSE_UNKNOWN_TASK);
     (void)fx_snooze(fx, 8, fx_claim_one(fx, WORKER, 8), 10000);
-    assert_int_equal(why(8).count, 1);
     assert_int_equal(why(8).cause, CAUSE_SNOOZED);
-    uint64_t token = fx_claim_one(fx, WORKER, 9);
+    (void)fx_claim_one(fx, WORKER, 9);
     assert_int_equal(why(9).cause, CAUSE_NONE);
     assert_int_equal(queue_cause(), CAUSE_NONE);
-    fx_pass(fx, 2000);
-    (void)fx_snooze(fx, 9, token, 10000);
-    assert_int_equal(why(9).cause, CAUSE_SNOOZED);
-    assert_int_equal(why(9).count, 0);
 }
 
 static struct cause_row unknown_task(const struct fsm_visibility *visible)

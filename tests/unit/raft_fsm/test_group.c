@@ -166,7 +166,6 @@ TEST(a_search_filters_by_group_and_never_loses_its_filter)
     enqueue_groups(fx, 2, 3);
     enqueue(fx, 4, &ordered, 0);
     command_encode_search(fx_query(fx), QUERY_SEARCH, &search);
-    assert_false(command_lower_version(&fx->query, COMMAND_VERSION_LEVEL_4));
     assert_int_equal(fx_ask(fx, &body), KTH_OK);
     assert_int_equal(get_u16(body.data), 1);
     assert_true(slice_contains(body, ordered.key));

@@ -49,7 +49,7 @@ static void set_data(struct fixture *fx, const char *json)
         .queue = slice_text("default"),
         .parts = ATTRIBUTES_DATA,
         .attributes = {.revision = QUEUE_REVISION_ANY, .data = slice_text(json)}};
-    command_encode_queue_data_2(fx_next(fx), &set);
+    command_encode_queue_attributes(fx_next(fx), &set);
     apply_within(fx, 10);
 }
 
@@ -61,29 +61,6 @@ static void tick_through_backlog(struct fixture *fx)
     }
     assert_int_equal(fx_tick(fx), 0);
     fx_check(fx);
-}
-
-TEST(an_older_leader_gets_a_search_by_label_as_the_released_search)
-{
-    for (size_t size = 0; size < 2; size++) {
-        const struct query_search search = {.limit = 1,
-                                            .state = KTH_JOB_AVAILABLE,
-                                            .queue = slice_text("q"),
-                                            .group = slice_of("g", size)};
-        struct buffer released;
-        struct buffer lowered;
-        buffer_init(&released, KTH_COMMAND_BYTES_MAX);
-        buffer_init(&lowered, KTH_COMMAND_BYTES_MAX);
-        command_encode_search(&released, QUERY_SEARCH, &search);
-        command_raise_version(&released, COMMAND_VERSION_LEVEL_4);
-        command_encode_search(&lowered, QUERY_SEARCH, &search);
-        command_match_labels(&lowered);
-        assert_true(command_lower_to_level_4(&lowered));
-        assert_true(slice_equal(buffer_slice(&lowered), buffer_slice(&released)));
-        assert_false(command_lower_to_level_4(&lowered));
-        buffer_release(&released);
-        buffer_release(&lowered);
-    }
 }
 
 TEST(a_backlog_is_released_saved_and_expired_in_bounded_steps)

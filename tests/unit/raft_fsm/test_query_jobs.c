@@ -229,7 +229,7 @@ TEST(a_strange_cursor_is_refused)
                      KTH_ERR_NOT_FOUND);
     struct query_page sessions = {.limit = 1, .cursor = slice_text("x")};
     struct slice body;
-    command_encode_query_page(fx_query(fx), QUERY_SESSIONS, &sessions);
+    command_encode_query_page(fx_query(fx), QUERY_WORKERS, &sessions);
     assert_int_equal(fx_ask(fx, &body), KTH_ERR_INVALID);
 }
 

@@ -84,7 +84,7 @@ TEST(sessions_are_listed_by_number_also_when_the_cursors_one_has_ended)
         struct reader body;
         struct session_row row;
         struct query_page wanted = {.limit = 3, .cursor = slice_of(cursor.bytes, cursor.size)};
-        command_encode_query_page(fx_query(fx), QUERY_SESSIONS, &wanted);
+        command_encode_query_page(fx_query(fx), QUERY_WORKERS, &wanted);
         assert_int_equal(fx_ask(fx, &bytes), KTH_OK);
         reader_init(&body, bytes);
         uint32_t count = read_u16(&body);
@@ -113,7 +113,7 @@ static uint32_t sessions_after(struct fixture *fx, uint64_t number, uint32_t hin
     put_u64(cursor, number);
     put_u32(cursor + 8, hint);
     struct query_page wanted = {.limit = 100, .cursor = slice_of(cursor, sizeof(cursor))};
-    command_encode_query_page(fx_query(fx), QUERY_SESSIONS, &wanted);
+    command_encode_query_page(fx_query(fx), QUERY_WORKERS, &wanted);
     assert_int_equal(fx_ask(fx, &bytes), KTH_OK);
     reader_init(&body, bytes);
     uint32_t count = read_u16(&body);

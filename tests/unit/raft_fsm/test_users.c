@@ -88,14 +88,10 @@ TEST(monitor_needs_version_2_and_level_6)
         command_encode_level(fx_next(fx), &(struct command_level){level});
         assert_int_equal(fx_apply(fx), KTH_OK);
         assert_int_equal(set_user(fx, set, USER_SAME), KTH_ERR_INVALID);
-        struct buffer command;
-        buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-        command_encode_user_set(&command, &set);
-        command_allow_all_verbs(&command);
-        assert_true(command_lower_to_level_4(&command));
-        assert_false(command_lower_to_level_4(&command));
-        buffer_put(fx_next(fx), command.data, command.size);
-        buffer_release(&command);
+        struct buffer *entry = fx_next(fx);
+        size_t begin = entry->size;
+        command_encode_user_set(entry, &set);
+        entry->data[begin + 6] = USER_VERSION_MONITOR;
         assert_int_equal(fx_apply(fx), level == 5 ? KTH_ERR_VERSION : KTH_OK);
     }
 }

@@ -172,7 +172,6 @@ static void ask_for_all(struct buffer *to, uint16_t type)
     case QUERY_USAGE:
     case QUERY_STATS: command_encode_query_plain(to, type); break;
     case QUERY_QUEUES:
-    case QUERY_SESSIONS:
     case QUERY_WORKERS:
     case QUERY_USERS:
     case QUERY_SCHEDULES:
@@ -243,8 +242,7 @@ TEST(no_list_has_a_word_of_what_may_not_be_seen)
         struct slice answer = ask(fx, NULL);
         bool is_listed = has(answer, "secret", 6);
         bool totals = types[i] == QUERY_STATS || types[i] == QUERY_USAGE ||
-                      types[i] == QUERY_SESSIONS || types[i] == QUERY_WORKERS ||
-                      types[i] == QUERY_USERS;
+                      types[i] == QUERY_WORKERS || types[i] == QUERY_USERS;
         assert_int_equal(is_listed, !totals); /* the test would find it */
         answer = ask(fx, &as);
         assert_false(has(answer, "secret", 6));
@@ -313,12 +311,12 @@ TEST(a_scheduled_dependent_is_reported_only_for_its_own_visible_queue)
 TEST(totals_are_for_who_sees_all_queues)
 {
     struct fixture *fx = *state;
-    static const uint16_t totals[] = {QUERY_STATS, QUERY_USAGE, QUERY_SESSIONS, QUERY_WORKERS};
+    static const uint16_t totals[] = {QUERY_STATS, QUERY_USAGE, QUERY_WORKERS};
     struct limited as = seer(COMMAND_VERB_INSPECT);
     struct result_header header;
-    for (unsigned i = 0; i < 8; i++) {
-        as.all = i >= 4;
-        ask_for_all(fx_query(fx), totals[i % 4]);
+    for (unsigned i = 0; i < 6; i++) {
+        as.all = i >= 3;
+        ask_for_all(fx_query(fx), totals[i % 3]);
         assert_int_equal(result_decode(ask(fx, &as), &header), KTH_OK);
         assert_int_equal(header.status, as.all ? KTH_OK : KTH_ERR_REFUSED);
     }

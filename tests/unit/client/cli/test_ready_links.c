@@ -87,7 +87,7 @@ static void serve(struct fake_server *server, const struct fake_request *request
         size_t begin = result_begin(&reply->result, QUERY_NODE);
         node_result_encode(&reply->result, &result);
         result_end(&reply->result, begin);
-    } else { /* Like an old release, the node does not report its readiness. */
+    } else { /* The node does not report its readiness. */
         result_encode_status(&reply->result, QUERY_NODE, KTH_ERR_INVALID, "unknown query");
     }
 }

@@ -85,20 +85,6 @@ TEST(a_port_that_speaks_tls_gets_no_token)
     buffer_release(&alert);
 }
 
-/* It refuses the question, which says that it is one; then it is told who asks. */
-TEST(a_node_of_an_earlier_release_is_known_by_its_refusal)
-{
-    struct fake_server *server = *state;
-    server->wants_hello = true;
-    (void)setenv("KATHIKON_TOKEN", FIRST, 1);
-    expect_shown(server, FIRST);
-    assert_int_equal(server->connection_count, 2);
-    (void)setenv("KATHIKON_TOKEN", "", 1);
-    (void)unsetenv("KATHIKON_TOKEN_FILE");
-    expect_shown(server, "");
-    assert_int_equal(server->connection_count, 3); /* without a token there is nothing to ask */
-}
-
 /* What a command of `kathikon work` is given counts after what it says itself. */
 TEST(the_user_of_a_worker_is_the_last_choice)
 {

@@ -50,7 +50,7 @@ struct node {
     char letter;      /* each piece of its backup is this one byte */
     uint64_t applied; /* it has no snapshot below INDEX */
     uint32_t writing; /* so many more requests find the snapshot unfinished */
-    uint64_t counter; /* its progress counter; 0 as in older releases */
+    uint64_t counter; /* its progress counter */
     uint64_t counter_step;
     uint32_t counter_every; /* the counter rises only at each n-th request; 0: at each one */
     uint64_t applied_step;
@@ -59,7 +59,6 @@ struct node {
     uint64_t stalls_at; /* a request for this offset times out; 0: none */
     bool installs;      /* it reaches INDEX in one step, when `writing` is 0 */
     bool freezes;       /* the request for the first piece times out once the snapshot exists */
-    bool rejects_stale; /* as older releases do */
     uint16_t flags;     /* of the last backup request */
     struct fake_server *server;
 };
@@ -99,8 +98,6 @@ static void script(struct fake_server *server, const struct fake_request *reques
     } else if (request->type != QUERY_BACKUP ||
                command_decode(slice_of(request->bytes, request->size), &command, NULL) != KTH_OK) {
         fake_good(server, request, number, reply);
-    } else if (node->rejects_stale && request->flags == FRAME_FLAG_STALE) {
-        result_encode_status(&reply->result, QUERY_BACKUP, KTH_ERR_INVALID, NULL);
     } else if ((node->stalls_at != 0 && command.query_backup.offset == node->stalls_at) ||
                (node->freezes && node->writing == 0)) {
         response_ms = TIMEOUT_MS + 1000;
@@ -117,7 +114,8 @@ static int setup(void **state)
     (void)state;
     byte_ms = 0;
     for (size_t i = 0; i < 3; i++) {
-        nodes[i] = (struct node){.letter = (char)('a' + i), .applied = INDEX, .pieces = PIECES};
+        nodes[i] = (struct node){
+            .letter = (char)('a' + i), .applied = INDEX, .counter = 1, .pieces = PIECES};
         nodes[i].server = fake_server_start(script, &nodes[i]);
         nodes[i].server->cluster_id = OLD;
     }
@@ -173,7 +171,6 @@ static void expect_backup(struct kth_client *client, enum kth_status status, con
 TEST(the_forced_cluster_is_preferred_to_the_one_that_it_replaced)
 {
     nodes[1].server->cluster_id = FORCED;
-    nodes[0].server->wants_hello = true;
     for (unsigned i = 0; i < ROUNDS; i++) {
         expect_backup(client_for(3), KTH_OK, "bbbb");
     }
@@ -244,15 +241,12 @@ TEST(a_survey_finds_the_newest_forced_cluster_and_unrelated_ones)
     assert_int_equal(cluster_survey_rival(&strangers, OLD), UNRELATED);
 }
 
-TEST(a_stale_backup_works_with_nodes_of_each_release)
+TEST(a_stale_backup_sends_the_stale_flag)
 {
-    for (int older = 0; older < 2; older++) {
-        struct kth_client *client = client_for(1);
-        nodes[0].rejects_stale = older == 1;
-        kth_client_set_stale(client, true);
-        expect_backup(client, KTH_OK, "aaaa");
-        assert_int_equal(nodes[0].flags, older == 1 ? 0 : FRAME_FLAG_STALE);
-    }
+    struct kth_client *client = client_for(1);
+    kth_client_set_stale(client, true);
+    expect_backup(client, KTH_OK, "aaaa");
+    assert_int_equal(nodes[0].flags, FRAME_FLAG_STALE);
 }
 
 /* ---- No progress ---- */
@@ -307,11 +301,9 @@ TEST(catching_up_may_take_longer_than_the_timeout)
 
 TEST(writing_the_snapshot_may_take_longer_than_the_timeout)
 {
-    for (uint64_t step = 0; step < 2; step++) { /* an older release, then one with a counter */
-        nodes[0].writing = STEPS;
-        nodes[0].counter_step = step;
-        expect_backup(client_for(1), KTH_OK, "aaaa");
-    }
+    nodes[0].writing = STEPS;
+    nodes[0].counter_step = 1;
+    expect_backup(client_for(1), KTH_OK, "aaaa");
 }
 
 TEST(the_transfer_may_take_longer_than_the_timeout)

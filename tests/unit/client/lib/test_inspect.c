@@ -65,7 +65,7 @@ static void answer_sessions(struct script *script, const struct query_page *page
     bool first = script->calls == 1;
     expect(script, page->limit == 10 && page->cursor.size == (first ? 0 : 4));
     buffer_put_u16(to, 1);
-    worker_row_encode(to, &row);
+    session_row_encode(to, &row);
     buffer_put_slice16(to, slice_text(first ? "more" : ""));
 }
 

@@ -12,8 +12,6 @@
 #define TOKEN    "kth_000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 #define TOKEN_ID 0x3cf2af67u
 
-static bool is_old; /* a leader of release 0.1.0 */
-
 static void answer_users(struct buffer *result)
 {
     struct buffer rights;
@@ -44,10 +42,7 @@ static void script(struct fake_server *server, const struct fake_request *reques
 {
     fake_good(server, request, number, reply);
     reply->action = FAKE_ANSWER;
-    if (is_old) {
-        reply->action = FAKE_ERROR;
-        reply->error = (struct wire_error){.status = KTH_ERR_FORMAT, .text = slice_text("what?")};
-    } else if (request->type == QUERY_USERS) {
+    if (request->type == QUERY_USERS) {
         answer_users(&reply->result);
     } else if (request->type == COMMAND_USER_SET) {
         buffer_clear(&reply->result);
@@ -62,7 +57,6 @@ static struct kth_client *client;
 static int setup(void **state)
 {
     struct fake_server *server = fake_server_start(script, NULL);
-    is_old = false;
     client = client_of(server->address, 0);
     *state = server;
     return 0;
@@ -130,16 +124,6 @@ TEST(what_is_wrong_is_told_and_not_sent)
     change.size = 0;
     assert_int_equal(kth_user_set(client, "mailer", &change, NULL), KTH_ERR_MISUSE);
     assert_int_equal(server->request_count, 0);
-}
-
-TEST(a_cluster_of_the_release_before_has_no_users)
-{
-    struct kth_user_list *list = NULL;
-    is_old = true;
-    assert_int_equal(kth_users(client, 2, NULL, &list), KTH_ERR_VERSION);
-    assert_int_equal(kth_user_delete(client, "mailer"), KTH_ERR_VERSION);
-    assert_int_equal(kth_user_revoke(client, "mailer", TOKEN_ID), KTH_ERR_VERSION);
-    assert_non_null(strstr(kth_client_error(client), "feature level 1, which has no users"));
 }
 
 TEST(tokens_that_are_made_differ)

@@ -1,5 +1,5 @@
 /* test_worker_control.c - Tests sending, receiving and obeying control requests (quiet and
- * stop), including on a cluster that does not support them. */
+ * stop). */
 #include <string.h>
 
 #include <pthread.h>
@@ -17,26 +17,15 @@
 
 static struct {
     atomic_int wish;
-    atomic_int level;
     atomic_uint asked;   /* openings that want to be told */
     atomic_uint claims;  /* since the last of these */
     atomic_uint between; /* the last two */
     uint64_t number;     /* of sessions */
 } node;
 
-static void refuse(struct fake_reply *reply, enum kth_status status)
-{
-    reply->action = FAKE_ERROR;
-    reply->error = (struct wire_error){.status = status, .text = slice_text("not known")};
-}
-
 static void answer_opening(uint8_t version, struct fake_reply *reply)
 {
     const struct session_opened opened = {node.number, (uint8_t)atomic_load(&node.wish)};
-    if (version == 2 && atomic_load(&node.level) < 2) {
-        refuse(reply, KTH_ERR_VERSION);
-        return;
-    }
     buffer_clear(&reply->result);
     size_t begin = result_begin(&reply->result, COMMAND_SESSION_OPEN);
     session_opened_encode(&reply->result, &opened, version);
@@ -46,33 +35,28 @@ static void answer_opening(uint8_t version, struct fake_reply *reply)
     (void)atomic_fetch_add(&node.asked, 1);
 }
 
-static void answer_list(uint16_t type, struct fake_reply *reply)
+static void answer_list(struct fake_reply *reply)
 {
     const struct session_row row = {
         .id = {{7}}, .number = 7, .name = slice_text("w"), .wish = SESSION_WISH_QUIET};
     buffer_clear(&reply->result);
-    size_t begin = result_begin(&reply->result, type);
+    size_t begin = result_begin(&reply->result, QUERY_WORKERS);
     buffer_put_u16(&reply->result, 1);
-    if (type == QUERY_WORKERS) worker_row_encode(&reply->result, &row);
-    if (type == QUERY_SESSIONS) session_row_encode(&reply->result, &row);
+    session_row_encode(&reply->result, &row);
     buffer_put_slice16(&reply->result, slice_of(NULL, 0));
     result_end(&reply->result, begin);
 }
 
-/* At level 1 as a node of release 0.1.0. */
 static void script(struct fake_server *server, const struct fake_request *request, uint32_t number,
                    struct fake_reply *reply)
 {
     struct command command;
     fake_good(server, request, number, reply);
     if (command_decode(slice_of(request->bytes, request->size), &command, NULL) != KTH_OK) return;
-    bool is_new = command.type == COMMAND_SESSION_WISH || command.type == QUERY_WORKERS;
-    if (is_new && atomic_load(&node.level) < 2) {
-        refuse(reply, KTH_ERR_FORMAT);
-    } else if (command.type == COMMAND_SESSION_OPEN) {
+    if (command.type == COMMAND_SESSION_OPEN) {
         answer_opening(command.session_open.version, reply);
-    } else if (command.type == QUERY_WORKERS || command.type == QUERY_SESSIONS) {
-        answer_list(command.type, reply);
+    } else if (command.type == QUERY_WORKERS) {
+        answer_list(reply);
     } else if (command.type == COMMAND_CLAIM) {
         (void)atomic_fetch_add(&node.claims, 1);
         (void)usleep(20000); /* as a claim that waits would */
@@ -82,7 +66,6 @@ static void script(struct fake_server *server, const struct fake_request *reques
 static int setup(void **state)
 {
     node.number = 1;
-    atomic_store(&node.level, 2);
     atomic_store(&node.wish, SESSION_WISH_NONE);
     atomic_store(&node.asked, 0);
     (void)alarm(hang_ms() / 1000);
@@ -117,52 +100,29 @@ TEST(a_program_is_told_once_it_has_a_session)
     kth_client_close(client, 0);
 }
 
-TEST(a_cluster_without_wishes_has_none)
-{
-    const struct fake_server *server = *state;
-    struct kth_client *client = client_of(server->address, 0);
-    int wish = -1;
-    atomic_store(&node.level, 1);
-    assert_int_equal(claim_once(client), KTH_OK);
-    assert_int_equal(kth_wish(client, &wish), KTH_OK);
-    assert_int_equal(wish, KTH_WISH_NONE);
-    kth_client_close(client, 0);
-}
-
 /* ---- Operators ---- */
 
-TEST(an_operator_of_such_a_cluster_is_told_what_to_do)
+TEST(an_unknown_control_request_is_invalid)
 {
     const struct fake_server *server = *state;
     struct kth_client *client = client_of(server->address, 0);
     const struct kth_id session = {{7}};
-    atomic_store(&node.level, 1);
-    assert_int_equal(kth_session_steer(client, &session, KTH_WISH_QUIET, NULL), KTH_ERR_VERSION);
-    assert_non_null(strstr(kth_client_error(client), "kathikon cluster upgrade"));
     assert_int_equal(kth_session_steer(client, &session, 3, NULL), KTH_ERR_INVALID);
     kth_client_close(client, 0);
 }
 
-static int listed_wish(struct kth_client *client)
+TEST(workers_are_listed_with_their_control_requests)
 {
+    const struct fake_server *server = *state;
+    struct kth_client *client = client_of(server->address, 0);
     struct kth_session_list *list = NULL;
     assert_int_equal(kth_sessions(client, 10, NULL, &list), KTH_OK);
     assert_int_equal(list->count, 1);
     assert_int_equal(list->sessions[0].number, 7);
     assert_string_equal(list->sessions[0].name, "w");
+    assert_int_equal(kth_session_wish(list, 0), KTH_WISH_QUIET);
     assert_int_equal(kth_session_wish(list, 1), KTH_WISH_NONE);
-    int wish = kth_session_wish(list, 0);
     kth_session_list_free(list);
-    return wish;
-}
-
-TEST(workers_are_listed_with_their_wishes_or_without)
-{
-    const struct fake_server *server = *state;
-    struct kth_client *client = client_of(server->address, 0);
-    assert_int_equal(listed_wish(client), KTH_WISH_QUIET);
-    atomic_store(&node.level, 1);
-    assert_int_equal(listed_wish(client), KTH_WISH_NONE);
     kth_client_close(client, 0);
 }
 

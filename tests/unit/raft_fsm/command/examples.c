@@ -215,11 +215,6 @@ void example_query_workers(struct buffer *to)
     command_encode_query_page(to, QUERY_WORKERS, &page);
 }
 
-void example_query_sessions(struct buffer *to)
-{
-    command_encode_query_page(to, QUERY_SESSIONS, &page);
-}
-
 void example_query_stats(struct buffer *to)
 {
     command_encode_query_plain(to, QUERY_STATS);
@@ -327,22 +322,12 @@ static struct session_row example_session(void)
     };
 }
 
-void example_result_sessions(struct buffer *to)
-{
-    struct session_row row = example_session();
-    size_t begin = result_begin(to, QUERY_SESSIONS);
-    buffer_put_u16(to, 1);
-    session_row_encode(to, &row);
-    buffer_put_slice16(to, slice_of(NULL, 0));
-    result_end(to, begin);
-}
-
 void example_result_workers(struct buffer *to)
 {
     struct session_row row = example_session();
     size_t begin = result_begin(to, QUERY_WORKERS);
     buffer_put_u16(to, 1);
-    worker_row_encode(to, &row);
+    session_row_encode(to, &row);
     buffer_put_slice16(to, slice_of(NULL, 0));
     result_end(to, begin);
 }

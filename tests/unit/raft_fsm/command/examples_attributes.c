@@ -1,5 +1,6 @@
 /* examples_attributes.c - Examples of the commands that dead-letter queues and the SQS API use. */
 #include "examples_list.h"
+#include "raft_fsm/command/layout.h"
 
 #include "examples.h"
 
@@ -78,13 +79,14 @@ void example_queue_attributes_2(struct buffer *to)
                                                  .parts = ATTRIBUTES_DATA,
                                                  .attributes.data =
                                                      slice_text("{\"retention_s\":60}")};
-    command_encode_queue_data_2(to, &set);
+    command_encode_queue_attributes(to, &set);
+    to->data[HEADER_VERSION] = 2;
 }
 
 void example_retry_2(struct buffer *to)
 {
     example_retry(to);
-    (void)command_set_strict(to, true);
+    command_set_strict(to, true);
 }
 
 void example_queue_purge_2(struct buffer *to)

@@ -34,7 +34,6 @@
     X(query_jobs)           \
     X(query_queues)         \
     X(query_queues_2)       \
-    X(query_sessions)       \
     X(query_workers)        \
     X(query_stats)          \
     X(query_cluster)        \
@@ -143,7 +142,6 @@
     X(result_job)          \
     X(result_job_4)        \
     X(result_queues)       \
-    X(result_sessions)     \
     X(result_workers)      \
     X(result_tasks)        \
     X(result_claimers)     \

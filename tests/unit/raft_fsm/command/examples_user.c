@@ -1,4 +1,5 @@
 #include "examples_list.h"
+#include "raft_fsm/command/layout.h"
 
 #include "raft_fsm/command/result.h"
 
@@ -71,15 +72,13 @@ void example_user_set_2(struct buffer *to)
         .rights = slice_of(monitor_rights, sizeof(monitor_rights)),
     };
     command_encode_user_set(to, &set);
-    command_allow_all_verbs(to);
-    (void)command_lower_to_level_4(to);
+    to->data[HEADER_VERSION] = USER_VERSION_MONITOR;
 }
 
 void example_query_users_2(struct buffer *to)
 {
     example_query_users(to);
-    command_allow_all_verbs(to);
-    (void)command_lower_to_level_4(to);
+    to->data[HEADER_VERSION] = USER_VERSION_MONITOR;
 }
 
 void example_result_users_2(struct buffer *to)

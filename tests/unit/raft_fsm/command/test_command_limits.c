@@ -443,7 +443,7 @@ TEST(limits_of_queries)
         struct query_jobs jobs = {.queue = slice_text("q"), .state = 1, .limit = limits[i]};
         command_encode_query_page(&bytes, QUERY_QUEUES, &page);
         expect(valid, "limit", "1000");
-        command_encode_query_page(&bytes, QUERY_SESSIONS, &page);
+        command_encode_query_page(&bytes, QUERY_WORKERS, &page);
         expect(valid, "limit", "1000");
         command_encode_query_jobs(&bytes, &jobs);
         expect(valid, "limit", "1000");

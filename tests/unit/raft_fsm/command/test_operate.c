@@ -45,7 +45,7 @@ TEST(a_query_accepts_hidden_contents_with_a_flag_in_its_header)
     struct command decoded;
     buffer_init(&query, KTH_COMMAND_BYTES_MAX);
     command_encode_query_job_row(&query, &(struct query_job_row){.id = {{1}}});
-    assert_true(query_accept_hidden(&query, true));
+    query_accept_hidden(&query);
     assert_true(golden_equal("command/hidden_job_query.hex", buffer_slice(&query)));
     assert_int_equal(command_decode(buffer_slice(&query), &decoded, NULL), KTH_OK);
     assert_true(decoded.accepts_hidden);

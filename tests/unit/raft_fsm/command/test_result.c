@@ -108,15 +108,9 @@ static bool decode_whole(struct slice result)
     case QUERY_QUEUE: return queue_result_decode(header.body, &one) == KTH_OK;
     case COMMAND_DEAD: return dead_result_decode(header.body, &dead) == KTH_OK;
     case COMMAND_QUEUE_PURGE: return purge_result_decode(header.body, &purge) == KTH_OK;
-    case QUERY_SESSIONS:
-        for (uint16_t left = read_u16(&body); left > 0; left--) {
-            if (!session_row_next(&body, &session)) return false;
-        }
-        (void)read_slice16(&body);
-        break;
     case QUERY_WORKERS:
         for (uint16_t left = read_u16(&body); left > 0; left--) {
-            if (!worker_row_next(&body, &session)) return false;
+            if (!session_row_next(&body, &session)) return false;
         }
         (void)read_slice16(&body);
         break;
@@ -309,7 +303,7 @@ TEST(rows_of_queues_and_sessions_come_back)
     assert_true(reader_done(&body));
     buffer_release(&bytes);
 
-    begin_example("result_sessions", &bytes, &header, &body);
+    begin_example("result_workers", &bytes, &header, &body);
     assert_int_equal(read_u16(&body), 1);
     assert_true(session_row_next(&body, &session));
     assert_true(kth_id_equal(&session.id, &id));

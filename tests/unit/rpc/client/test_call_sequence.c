@@ -335,10 +335,10 @@ TEST(the_calls_of_a_list_share_its_unknown_outcome)
     assert_int_equal(calls[3].status, KTH_ERR_TIMEOUT);
 }
 
-TEST(the_calls_of_an_unsupported_list_are_sent_singly)
+TEST(the_calls_of_a_rejected_list_are_sent_singly)
 {
     send_list();
-    end_list(KTH_ERR_FORMAT);
+    end_list(KTH_ERR_REFUSED);
     assert_string_equal(send_all(), "02");
     assert_int_equal(calls[2].deadline_ms, calls[0].deadline_ms);
 }

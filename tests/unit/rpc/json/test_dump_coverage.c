@@ -437,14 +437,6 @@ TEST(a_dump_and_a_load_keep_every_carried_item_of_a_schedule)
     add_schedule(from, name);
     dump_schedule(from, name, &line);
     assert_true(schedule_import_read(buffer_slice(&line), &import, &error));
-
-    /* A cluster below feature level 3 accepts only the fallback. */
-    buffer_put(fx_next(to), import.set.data, import.set.size);
-    assert_int_equal(fx_apply(to), KTH_ERR_VERSION);
-    apply_command(to, &import.fallback);
-    fixture_free(to);
-
-    to = fixture_new(NULL);
     raise_level(to);
     apply_command(to, &import.set);
     apply_command(to, &import.pause);

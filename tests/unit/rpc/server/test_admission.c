@@ -19,7 +19,6 @@ static int setup(void **state)
     rig_start(FOLLOWER);
     follower->take_status = KTH_ERR_NOT_LEADER;
     follower->leader_id = 1;
-    follower->level = FRAME_UNORDERED_LEVEL;
     memcpy(follower->leader_address, leader->leader_address, sizeof(leader->leader_address));
     return 0;
 }
@@ -99,7 +98,7 @@ TEST(a_connection_keeps_its_order_through_a_follower)
     check_mixed_sizes(FOLLOWER, 0, "12345");
 }
 
-TEST(the_link_of_an_older_follower_keeps_its_order)
+TEST(forwarded_requests_without_the_unordered_flag_keep_their_order)
 {
     check_mixed_sizes(LEADER, FRAME_FLAG_FORWARDED, "12345");
 }
@@ -109,7 +108,7 @@ TEST(unordered_requests_overtake_heavier_ones)
     check_mixed_sizes(LEADER, FRAME_FLAG_UNORDERED, "12453");
 }
 
-static void check_unordered_forwarding(const char *expected)
+TEST(a_follower_forwards_the_unordered_flag)
 {
     struct client *direct = client_greet(LEADER);
     struct client *client = client_greet(FOLLOWER);
@@ -119,18 +118,7 @@ static void check_unordered_forwarding(const char *expected)
     enqueue(client, 3, HEAVY, FRAME_FLAG_UNORDERED);
     enqueue(client, 4, SMALL, FRAME_FLAG_UNORDERED);
     RIG_WAIT(stats_of(LEADER).requests == 4);
-    expect_log(expected);
-}
-
-TEST(a_follower_forwards_the_unordered_flag)
-{
-    check_unordered_forwarding("1243");
-}
-
-TEST(a_follower_clears_the_flag_while_the_leader_may_be_older)
-{
-    follower->level = FRAME_UNORDERED_LEVEL - 1;
-    check_unordered_forwarding("1234");
+    expect_log("1243");
 }
 
 static void open_session(struct client *client, uint64_t id)

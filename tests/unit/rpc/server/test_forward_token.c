@@ -65,29 +65,4 @@ TEST(a_port_that_speaks_tls_gets_no_pass)
     (void)close(link);
 }
 
-TEST(a_leader_of_an_earlier_release_is_known_by_its_refusal)
-{
-    const struct wire_error error = {.status = KTH_ERR_FORMAT};
-    uint8_t bytes[512];
-    struct frame frame;
-    struct wire_hello hello;
-    struct buffer payload;
-    struct buffer answer;
-    int link = take_link(bytes, &frame);
-    assert_int_equal(frame.type, FRAME_PING);
-    buffer_init(&payload, 1024);
-    buffer_init(&answer, 1024);
-    wire_error_encode(&payload, &error);
-    frame_encode(&answer, &(struct frame){.type = FRAME_ERROR, .payload = buffer_slice(&payload)});
-    assert_int_equal(write(link, answer.data, answer.size), answer.size);
-    buffer_release(&payload);
-    buffer_release(&answer);
-    (void)close(link);
-    link = take_link(bytes, &frame);
-    assert_int_equal(frame.type, FRAME_HELLO);
-    assert_int_equal(wire_hello_decode(frame.payload, &hello), KTH_OK);
-    assert_true(slice_equal(hello.token, slice_text("ada")));
-    (void)close(link);
-}
-
 EACH_TEST_WITH(setup, teardown)
