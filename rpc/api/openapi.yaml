@@ -152,7 +152,7 @@ paths:
         - name: finished
           in: query
           description: |
-            If `true`, an import also stores finished jobs, with their results. Requires `import=true`, feature level 4 and the
+            If `true`, an import also stores finished jobs, with their results. Requires `import=true` and the
             `cluster` permission.
           schema: {type: boolean, default: false}
         - {$ref: '#/components/parameters/Timeout'}
@@ -332,7 +332,7 @@ paths:
           description: |
             Group by exception type instead, such as `1:ConnectionError`. Together with `error`, group the matching jobs by
             message, such as `2:ConnectionError: cannot reach *`. The task of an SQS message is then its framework's task name.
-            `first_at_ms` then includes earlier attempts. Has no effect below feature level 5
+            `first_at_ms` then includes earlier attempts
           schema: {type: boolean}
         - name: state
           in: query
@@ -426,7 +426,7 @@ paths:
                   description: |
                     The maximum number of extra jobs, which follow the first `count` jobs in the response and may wait in the worker.
                     The claim stops at the first extra job that must not wait, such as a job on its last attempt. `count` and
-                    `prefetch` add up to at most 1,000. Below feature level 4, a value above 0 returns 400 `version`. Default: 0
+                    `prefetch` add up to at most 1,000. Default: 0
                   type: integer
                   minimum: 0
                   maximum: 1000
@@ -730,7 +730,7 @@ paths:
       summary: Retry a job now
       description: |
         Applies to retryable, discarded and cancelled jobs. A finished job's attempt count is reset, unless `keep_attempts` is true.
-        From feature level 5 on, a finished job waits again for its unfinished dependencies.
+        A finished job waits again for its unfinished dependencies.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -775,7 +775,7 @@ paths:
       summary: Enqueue jobs in bulk, with a result for each job
       description: |
         The jobs are enqueued in order, as if each one had been sent to `POST /v1/jobs`. A job without an `id` gets an id derived from
-        the `Idempotency-Key` and its position. Nodes before release 0.4.0 respond with 405 and store nothing.
+        the `Idempotency-Key` and its position.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -1407,8 +1407,8 @@ paths:
                   complete:
                     type: boolean
                     description: |
-                      False if recent claims may be missing. This happens during a leader's first 5 seconds, when the list reaches its
-                      limit of 65,536 rows, and when the leader runs release 0.3.0 or older.
+                      False if recent claims may be missing. This happens during a leader's first 5 seconds, and when the list reaches its
+                      limit of 65,536 rows.
                   cursor: {$ref: '#/components/schemas/Cursor'}
               example:
                 queues: [{session: 0a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c, queue: mail, idle_ms: 0}]
@@ -1521,7 +1521,7 @@ paths:
       summary: Ask a worker to stop claiming jobs
       description: |
         The worker finishes its running jobs. `kathikon work` and workers built on the C library receive the request within 20
-        seconds. Other workers can read it from `wish` in the session list. Requires cluster feature level 2.
+        seconds. Other workers can read it from `wish` in the session list.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -1862,7 +1862,7 @@ paths:
                   description: |
                     What happens when all members have finished but too few have completed. With `end`, the batch fails. With
                     `wait`, the batch stays closed until the failed members are retried successfully, and fails if they are removed.
-                    `wait` requires feature level 3. Default: `end`
+                    Default: `end`
                 job: {$ref: '#/components/schemas/LaterJob'}
                 outer: {$ref: '#/components/schemas/Id', description: The parent batch. Batches can be nested up to 8 levels deep}
                 member: {$ref: '#/components/schemas/Id',
@@ -2306,7 +2306,6 @@ paths:
       operationId: showUsage
       tags: [cluster]
       summary: Get the cluster's limits, what fills them, and the evictions
-      description: While the leader runs a release before 0.6.0, the request needs `stale=true`.
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -2589,7 +2588,7 @@ components:
       name: Kathikon-Process
       in: header
       description: |
-        A random id of 16 hexadecimal digits, which is the same for all sessions of a worker process. From feature level 6 on, the
+        A random id of 16 hexadecimal digits, which is the same for all sessions of a worker process. The
         cluster uses the id instead of `host` and `pid` to separate jobs that crash together. An invalid id is ignored.
       schema: {type: string}
     Lease:
@@ -2597,7 +2596,7 @@ components:
       in: header
       description: |
         The id and lease token of the running job that sends the request, separated by a colon. The header is the default for
-        `member` and `member_token`, and also applies to NDJSON. From feature level 5 on, a running job may exceed `state_max` and
+        `member` and `member_token`, and also applies to NDJSON. A running job may exceed `state_max` and
         `payload_max` by 3/16, so that a full cluster can drain. An invalid lease is ignored.
       schema: {type: string}
     Timeout:
@@ -2631,7 +2630,7 @@ components:
       name: deep
       in: query
       description: |
-        Matches `text` as the dashboard does. That implies `any_case`. From feature level 5, it also covers the result, the
+        Matches `text` as the dashboard does. That implies `any_case`. It also covers the result, the
         checkpoint, the progress note and earlier errors, and ignores whitespace around JSON punctuation
       schema: {type: boolean}
     Since:
@@ -2658,11 +2657,11 @@ components:
         are stored with their ids, attempts, errors and history. An attempt that was running counts as used. If that attempt was the
         job's last, or a cancel was requested, the job is imported as cancelled. Use `retry` to run such a job again.
 
-        Below feature level 4 or without the `cluster` permission, the jobs are instead enqueued again with their remaining attempts and
+        Without the `cluster` permission, the jobs are instead enqueued again with their remaining attempts and
         remaining time. A job that must be cancelled then requires the `manage` permission.
 
-        A job from a cluster that this one replaced in a forced recovery is never enqueued again. It is merged if the recovery happened
-        at feature level 4 and the user has the `cluster` permission, and is rejected otherwise
+        A job from a cluster that this one replaced in a forced recovery is never enqueued again. It is merged if this cluster has
+        recorded the time of the split and the user has the `cluster` permission, and is rejected otherwise
       schema: {type: boolean, default: false}
     Limit: {name: limit, in: query,
       description: The maximum number of rows per page, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
@@ -2824,7 +2823,7 @@ components:
       description: |
         A W3C `traceparent` that links the job to the producer's trace, optionally followed by a space and a `tracestate`. The
         cluster stores any text of up to 640 bytes without parsing it. If a retried request has a different trace, the first trace
-        is kept. Below feature level 3, the cluster accepts the trace but does not store it
+        is kept
       type: string
 
     Options:
@@ -2892,7 +2891,7 @@ components:
       additionalProperties: false
       description: |
         Has only `queue` if nothing waits. Only the leader knows the workers' queues, so a stale read reports `ready` for a job that
-        waits for a worker. So does any read while the leader runs release 0.4.0 or older.
+        waits for a worker.
       required: [queue]
       properties:
         queue: {type: string}
@@ -3029,7 +3028,7 @@ components:
         rerun_of: {$ref: '#/components/schemas/Id'}
         trace: {$ref: '#/components/schemas/Trace'}
         errors:
-          description: The last 16 errors. From feature level 4 on, all but the newest are truncated to 256 bytes.
+          description: The last 16 errors. All but the newest are truncated to 256 bytes.
           type: array
           items:
             type: object
@@ -3042,7 +3041,7 @@ components:
               worker_name:
                 type: string
                 description: |
-                  The `name` of the session that ran the attempt, from feature level 6 on. Only `GET /v1/jobs/{id}` returns this key,
+                  The `name` of the session that ran the attempt. Only `GET /v1/jobs/{id}` returns this key,
                   `host` and `pid`, and only with the `inspect` permission. They are not stored for a claim without a session, while
                   memory is full, or in a dump.
               host: {type: string}
@@ -3182,7 +3181,7 @@ components:
         deep: {type: boolean, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
         any_case: {type: boolean, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
         states: {type: array, items: {$ref: '#/components/schemas/State'},
-          description: 'One or more states, instead of `state`. Empty and null values are then rejected. Requires feature level 8'}
+          description: 'One or more states, instead of `state`. Empty and null values are then rejected'}
     Dry: {type: boolean, description: Count the matching jobs without changing them}
     Next:
       description: Continues a request that acts on all matching jobs
@@ -3230,7 +3229,7 @@ components:
       properties:
         token: {$ref: '#/components/schemas/Token'}
         delay_ms: {type: integer, format: int64, minimum: 1, maximum: 315360000000}
-        reset_attempts: {type: boolean, description: Gives the job all its attempts back. Ignored below feature level 6.}
+        reset_attempts: {type: boolean, description: Gives the job all its attempts back}
     Release:
       type: object
       required: [token]
@@ -3323,15 +3322,15 @@ components:
         discarded_ms: {type: [integer, 'null'], format: int64, minimum: 0}
         discarded_count: {type: [integer, 'null'], format: int64, minimum: 0}
         waiting_max: {type: [integer, 'null'], format: int64, minimum: 0, maximum: 4294967295,
-          description: 'An enqueue gets 507 `limit` while the queue has this many scheduled, available and retryable jobs. Needs feature level 4'}
+          description: 'An enqueue gets 507 `limit` while the queue has this many scheduled, available and retryable jobs'}
         dead_letter_queue:
           description: |
             The queue to which a job moves after `dead_letter_after` or more failed attempts. `null` removes both settings.
-            Needs feature level 4, and permission to enqueue to that queue
+            Needs permission to enqueue to that queue
           type: [string, 'null']
         dead_letter_after: {type: [integer, 'null'], minimum: 0, maximum: 65535}
     PauseReason: {type: string, maxLength: 200,
-      description: 'A one-line, human-readable reason. From feature level 3, the reason is stored until the queue is resumed'}
+      description: 'A one-line, human-readable reason. The reason is stored until the queue is resumed'}
     Queue:
       allOf: [{$ref: '#/components/schemas/QueueRow'}, {$ref: '#/components/schemas/QueueSettings'}]
       description: |
@@ -3497,7 +3496,7 @@ components:
         seq: {type: string, description: The sequence number of the event}
         at_ms: {$ref: '#/components/schemas/Time'}
         job: {$ref: '#/components/schemas/Id'}
-        queue: {type: string, description: Empty if the queue was deleted at a feature level below 3}
+        queue: {type: string, description: Can be empty in an old event whose queue was deleted}
         event: {$ref: '#/components/schemas/EventName'}
         from: {$ref: '#/components/schemas/State'}
         to: {$ref: '#/components/schemas/State'}
@@ -3635,7 +3634,7 @@ components:
           required: [state_max, payload_max, jobs, batches, queues, disk]
           additionalProperties: {$ref: '#/components/schemas/LimitUsage'}
         evicted_jobs: {type: [integer, 'null'], format: int64,
-          description: 'Jobs evicted since the cluster reached feature level 6. Below that level, the three counters are null'}
+          description: 'Jobs evicted so far. The three counters are null only in a stale read of data that does not record evictions'}
         evicted_pinned_jobs: {type: [integer, 'null'], format: int64, description: Evicted jobs whose result or timed unique key was still needed}
         evicted_batches: {type: [integer, 'null'], format: int64}
         history_since_ms: {type: [integer, 'null'], format: int64,
