@@ -165,6 +165,7 @@ uninstall() { # RELEASE
 
 # ---- The Kubernetes page ----
 
+sed -i 's/^settings:/&\n  hold_level: 9/' values.yaml # The cluster starts at its hold, like one of the previous release.
 follow "$guide" Install
 connect
 expect_cluster 3
@@ -231,6 +232,12 @@ under_load "$runbooks" Upgrade
   fail 'a pod still has the old image'
 expect_cluster 3
 passed 'two rolling upgrades fail no enqueue'
+
+kathikon --token-file admin.token --yes cluster upgrade >"$scratch/out" 2>&1 && fail 'the level rose despite the hold'
+expect_text "$scratch/out" hold_level
+under_load "$runbooks" 'Raise the feature level'
+kathikon --token-file admin.token --json stats | jq -e '.level == .level_known' >/dev/null || fail 'the level did not rise'
+passed 'the hold survives upgrades, and the level rises once the hold is removed'
 
 quietly helm upgrade kathikon kathikon-chart-*.tgz --values values.yaml --set settings.election_timeout=1
 within 60 has_logged kathikon-2 kathikond KATHIKON_ELECTION_TIMEOUT || fail 'kathikon-2 does not report the invalid setting'

@@ -37,7 +37,6 @@ for file in docs/runbooks/*.md; do
   [ "$name" != kubernetes ] || continue # tests/kubernetes/check_runbooks.sh runs that page.
   [ "$name" != expired-messages ] || continue # sqs/test_delivery.py sends that page's requests.
   [ "$name" != limits ] || continue # cluster/test_usage.sh reads the reports that the page describes.
-  [ "$name" != older-releases ] || continue # The page has no script.
   [ "$name" != restart-loop ] || continue # The page has no script, and tests/vm/steps/services.sh causes and ends such loops.
   grep -q "^page runbooks/$name" tests/integration/machine/follow_runbooks || fail "nobody tries $name.md"
   grep -q "runbooks/$name" tests/integration/machine/follow_history || fail "follow_history does not repeat $name.md"

@@ -15,11 +15,14 @@ boot_upgrade() {
   passed "release $(status '.members[0].release') runs a job"
 
   cp /mnt/build/deb/*.deb .
+  follow runbooks/upgrade KATHIKON_HOLD_LEVEL 's/1 2 3/1/; s/ssh [^ ]* /sh -c /'
   follow runbooks/upgrade before-upgrade.kth
   follow runbooks/upgrade 'apt install -y ./kathikond_' '/rm -f/d; /scp/d; s/1 2 3/1/; s/ssh [^ ]* //'
   prints "$(dpkg-deb --field kathikond_*.deb Version)" status '.members[0].release'
   prints no property kathikon-work@mail NeedDaemonReload
   diff -r before /etc/kathikon
+  property kathikond Environment | grep KATHIKON_HOLD_LEVEL
+  follow runbooks/upgrade 'rm -f /etc/systemd' 's/1 2 3/1/; s/ssh [^ ]* /sh -c /'
   follow runbooks/upgrade 'cluster upgrade'
   prints true status '.level == .level_possible'
   kathikon show "$job"
