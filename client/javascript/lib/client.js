@@ -24,12 +24,9 @@ const bulkBytes = 4 << 20;
 const ended = ["completed", "cancelled", "discarded", "succeeded", "failed"]; // final states of jobs and batches
 const waitMs = 30000; // long-poll duration, short enough for proxies
 const probeMs = 1000; // while jobs are being spooled, how often to try the cluster again, and the timeout of each try
-const withoutTracesMs = 600000; // how long to omit trace contexts after a node older than 0.3 rejects one
-const uncoalescedMs = 60000; // how long to send each job alone after a node older than 0.4 rejects a shared request
 
 // Yields the jobs and lines of each bulk request. Callers need the jobs to resend or spool them, and cannot read the
-// input again if it is a generator. A job for the running job's own batch is yielded alone and without a line, because
-// bulk requests cannot carry a lease token before release 0.5.
+// input again if it is a generator.
 async function* bulkRequests(client, jobs) {
   let group = [];
   let lines = [];
@@ -38,14 +35,9 @@ async function* bulkRequests(client, jobs) {
     const job = checkClient(withId(one), client);
     const line = textOf(newBody(job));
     const bytes = Buffer.byteLength(line) + 1;
-    const isAlone = membership(client, job.batch) !== null;
-    if (group.length > 0 && (isAlone || group.length === bulkJobs || size + bytes > bulkBytes)) {
+    if (group.length > 0 && (group.length === bulkJobs || size + bytes > bulkBytes)) {
       yield {group, lines};
       [group, lines, size] = [[], [], 0];
-    }
-    if (isAlone) {
-      yield {group: [job]};
-      continue;
     }
     group.push(job);
     lines.push(line);
@@ -54,12 +46,11 @@ async function* bulkRequests(client, jobs) {
   if (group.length > 0) yield {group, lines};
 }
 
-// Records in the summary of a bulk enqueue that the cluster stored a job under a scoped id.
-function noteId(made, job, id) {
-  made.ids = (made.ids || new Map()).set(job.id, id);
+// Returns a job's body with the current trace context, if any.
+function withTrace(body) {
+  const trace = here();
+  return trace ? {...body, trace} : body;
 }
-
-const rejectsTraces = (text) => /^trace: no such key/.test(text);
 
 const causeOfWait = (id, {errors = []}) => (errors.length > 0 ? `last error: ${errors.at(-1).reason.split("\n")[0]}` : `see \`kathikon show ${id}\``);
 
@@ -76,9 +67,7 @@ export class Client extends Management {
     this.isSpoolGiven = Boolean(options.spool);
     this.hasOwnUrl = Boolean(options.url) && options.url !== environment.KATHIKON_URL;
     this.awayUntil = 0; // spool without trying the cluster until this time; 0 while the cluster responds
-    this.tracesFrom = 0; // omit trace contexts until this time
     this.coalescer = new Coalescer(this.transport, "/v1/jobs/enqueue");
-    this.coalescesFrom = 0; // send each job alone until this time
   }
 
   // Closes the client's connections. Idle connections do not keep the process alive, so this is optional.
@@ -96,7 +85,7 @@ export class Client extends Management {
     const {job, signal, duplicates} = parseEnqueueArgs(worker, args, options);
     const body = Object.assign(newBody(checkClient(job, this)), membership(this, job.batch));
     try {
-      const send = (timeoutMs) => this._traced((trace) => this._sendJob(textOf(trace ? {...body, ...trace} : body), signal, timeoutMs));
+      const send = (timeoutMs) => this._sendJob(textOf(withTrace(body)), signal, timeoutMs);
       const reply = await (this._canSpool() ? this._storeOrSpool([job], fileNames(), send) : send());
       return new Job(this, reply || {id: job.id, outcome: "spooled"});
     } catch (error) {
@@ -112,13 +101,12 @@ export class Client extends Management {
   async _sendJob(text, signal, timeoutMs) {
     const headers = leaseHeader(this);
     const alone = (effect) => this.transport.call("POST", "/v1/jobs", text, {headers, signal, timeoutMs, effect});
-    if (timeoutMs !== undefined || (this.coalescesFrom > 0 && performance.now() < this.coalescesFrom)) return alone();
+    if (timeoutMs !== undefined) return alone();
     const {row, error, effect} = await this.coalescer.send(text, alone, signal);
     if (row && row.status === 507 && headers) return alone({...effect}); // a shared request carries no lease
     if (row && row.status) throw fromResponse(row.status, row);
     if (row) return row;
     if (error instanceof Unavailable || error instanceof OutcomeUnknown) throw new error.constructor(error.message, error);
-    if (error.status === 404 || error.status === 405) this.coalescesFrom = performance.now() + uncoalescedMs;
     return alone({...effect}); // another job may have caused the error
   }
 
@@ -131,20 +119,13 @@ export class Client extends Management {
     const call = {made, signal, duplicates, hasSpooledOrdered: false};
     for await (const {group, lines} of bulkRequests(this, jobs)) {
       try {
-        await (lines ? this._enqueueLines(group, lines, call) : this._enqueueAlone(group[0], call));
+        await this._enqueueLines(group, lines, call);
       } catch (error) {
         if (error instanceof OutcomeUnknown) error.job = group;
         throw error;
       }
     }
     return made;
-  }
-
-  async _enqueueAlone(job, {made, signal, duplicates}) {
-    const {id, outcome} = await this.enqueue(job, {signal, duplicates});
-    if (outcome === "duplicate") made.duplicates.set(job.id, id);
-    else made[outcome] += 1;
-    if (outcome !== "duplicate" && id !== job.id.replace(/-/g, "").toLowerCase()) noteId(made, job, id);
   }
 
   async _enqueueLines(group, lines, call) {
@@ -155,18 +136,18 @@ export class Client extends Management {
     };
     const nextName = fileNames(); // delays count from this request, because a slow generator may have started hours ago
     const headers = {"Content-Type": "application/x-ndjson", ...leaseHeader(this)};
-    const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},${JSON.stringify(trace).slice(1)}`) : lines).join("\n");
+    const textOfAll = (trace) => (trace ? lines.map((line) => `${line.slice(0, -1)},"trace":${JSON.stringify(trace)}}`) : lines).join("\n");
     // Ordered jobs must not overtake the jobs that this call has spooled.
     const isSpooled = call.hasSpooledOrdered && group.some((job) => job.groupOrdered) && (await this._trySpool(group, nextName));
     const reply = isSpooled ? null : await this._storeOrSpool(group, nextName, (timeoutMs) =>
-      this._traced((trace) => this.transport.call("POST", "/v1/jobs", textOfAll(trace), {headers, signal, timeoutMs})));
+      this.transport.call("POST", "/v1/jobs", textOfAll(here()), {headers, signal, timeoutMs}));
     if (!reply) {
       addSpooled(group);
       return;
     }
     made.new += reply.new;
     made.exists += reply.exists;
-    for (const {line, id} of reply.ids || []) noteId(made, group[line - 1], id);
+    for (const {line, id} of reply.ids || []) made.ids = (made.ids || new Map()).set(group[line - 1].id, id);
     const rejected = reply.errors.map((problem) => ({job: group[problem.line - 1], error: fromResponse(problem.status, problem)}));
     const overflow = rejected.filter(({job, error}) => error instanceof Full && !job.batch).map(({job}) => job);
     const isOverflowSpooled = overflow.length > 0 && (await this._trySpool(overflow, nextName));
@@ -217,23 +198,6 @@ export class Client extends Management {
       process.emitWarning(`cannot spool ${jobs.length} jobs: ${error.message}`);
       return false;
     }
-  }
-
-  // Calls send() with the current trace context, if any. Retries without the context if the node does not support it.
-  _traced(send) {
-    const trace = here();
-    return trace && performance.now() >= this.tracesFrom ? this._withTrace(trace, send) : send();
-  }
-
-  async _withTrace(trace, send) {
-    try {
-      const reply = await send({trace});
-      if (!reply.errors || !reply.errors.some(({detail}) => rejectsTraces(detail))) return reply;
-    } catch (error) {
-      if (!rejectsTraces(error.message)) throw error;
-    }
-    this.tracesFrom = performance.now() + withoutTracesMs;
-    return send();
   }
 
   // Returns the job's full record.

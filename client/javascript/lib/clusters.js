@@ -32,7 +32,7 @@ export const spansClusters = (plans) => plans.some(({client}) => !isSame(cluster
 export function attemptOn(client) {
   const attempt = shared.attempts.getStore();
   if (!attempt || attempt.ended) return null;
-  return !attempt.cluster || isSame(attempt.cluster, clusterOf(client)) ? attempt : null; // an older copy of this package sets no cluster
+  return isSame(attempt.cluster, clusterOf(client)) ? attempt : null;
 }
 
 function checkDestination(given, isRight) {

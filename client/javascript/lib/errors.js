@@ -53,16 +53,11 @@ function kindOf(status) {
 // Returns whether a later try of the request may succeed.
 export const isTransient = (error) => error instanceof Unavailable || error instanceof OutcomeUnknown || error.status >= 500;
 
-export const upgradeAdvice = "upgrade all nodes to release 0.4.0 or later and run `kathikon cluster upgrade`";
-const unknownOption = /\b(group\w*|expires_\w+): no such key/; // how an older node rejects these job options
-
 // Returns the error for an error response (application/problem+json).
 export function fromResponse(status, problem) {
   const detail = problem.detail || problem.title || `HTTP status ${status}`;
-  const option = unknownOption.exec(detail);
-  const text = option ? `${option[1]}: the node does not support this option; ${upgradeAdvice}` : detail;
   const type = String(problem.type || "").replace("urn:kathikon:", "");
-  return new (kindOf(status))(text, {type, status, field: problem.field, holder: problem.holder});
+  return new (kindOf(status))(detail, {type, status, field: problem.field, holder: problem.holder});
 }
 
 // A handler throws this to fail the attempt. The job is retried after `afterMs`, or by default after the usual backoff.

@@ -5,7 +5,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
   const [{AsyncLocalStorage}, fs, {createRequire}, {pathToFileURL}, {parentPort}] = builtins;
   const port = parentPort || process;
   const sharedKey = Symbol.for("kathikon.shared.1"); // see shared.js
-  const shared = globalThis[sharedKey] || (globalThis[sharedKey] = {attempts: new AsyncLocalStorage(), workers: new Set()});
+  const shared = globalThis[sharedKey] || (globalThis[sharedKey] = {attempts: new AsyncLocalStorage(), workers: new Set(), testAddresses: []});
   const requests = new Map(); // by request number: pending requests to the worker
   let requestCount = 0;
   let prepared;

@@ -225,7 +225,7 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
    * By default the callback job runs once all members have finished, even if some failed or were cancelled. With `when:
    * "succeeded"` it runs only if all members completed, and with `when: "failed"` only if some did not.
    *
-   * With `ifFailed: "wait"` (feature level 3), the batch waits for failed members to be retried. It succeeds once they
+   * With `ifFailed: "wait"`, the batch waits for failed members to be retried. It succeeds once they
    * complete, and fails if they are removed.
    *
    * If you pass `fill`, the batch is closed when that function finishes, or cancelled if it throws. A batch with a

@@ -1,6 +1,6 @@
 // The client's methods that declare, inspect and manage queues, schedules and sets of jobs. index.d.ts is the API reference.
 import {declarationBody} from "./declaration.js";
-import {Invalid, NotFound} from "./errors.js";
+import {NotFound} from "./errors.js";
 import {checkNames} from "./options.js";
 import {Selection, allStates, nonempty, rows} from "./selection.js";
 
@@ -10,17 +10,12 @@ function ignoreNotFound(error) {
   if (!(error instanceof NotFound)) throw error;
 }
 
-function explainOldNode(error) {
-  ignoreNotFound(error);
-  throw new Invalid("this call needs release 0.5 or later; upgrade all nodes", {type: "version", status: 404});
-}
-
 // The base class of Client, which provides request().
 export class Management {
   async declare(declaration, options = {}) {
     const all = {...declaration, ...options};
     if (declaration && declaration.dryRun) all.dryRun = declaration.dryRun;
-    return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, all).catch(explainOldNode)).changes || [];
+    return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, all)).changes || [];
   }
 
   jobs(filter = {}, ...extra) {
@@ -31,7 +26,7 @@ export class Management {
   async find(options) {
     const query = {key: nonempty("unique", options.unique), queue: options.queue || ""};
     checkNames(options, ["unique", "queue", "signal"], "find");
-    return (await this.request("GET", "/v1/unique", undefined, query, options).catch(explainOldNode)).job;
+    return (await this.request("GET", "/v1/unique", undefined, query, options)).job;
   }
 
   async queue(name, options) {

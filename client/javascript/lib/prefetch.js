@@ -62,11 +62,6 @@ export class Prefetch {
     for (const lease of this.leases.splice(0)) this.release(lease);
   }
 
-  turnOff() {
-    this.limit = 0;
-    this.releaseAll();
-  }
-
   _releaseIfStale() {
     if (this.leases.length > 0 && now() >= this.leases[0].since + staleMs) this.releaseAll();
   }

@@ -1,12 +1,10 @@
 // Lists, counts and changes the jobs that match a filter. index.d.ts is the API reference.
-import {Invalid, NotFound} from "./errors.js";
+import {NotFound} from "./errors.js";
 import {checkNames} from "./options.js";
 
 export const WAITING = Object.freeze(["scheduled", "retryable", "available"]);
 const final = ["completed", "discarded", "cancelled"];
 export const allStates = [...WAITING, "executing", ...final]; // in the order in which jobs advance, so that a scan follows them
-// Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
-const cancelOrder = ["scheduled", "available", "retryable", "executing", ...final];
 
 // Yields the rows of a list, one page at a time.
 export async function* rows(client, path, query, options) {
@@ -25,11 +23,6 @@ export function nonempty(name, value) {
 // An ignored filter or option would change more jobs than the caller intended.
 function checkNoArguments(method, extra) {
   if (extra.length > 0) throw new TypeError(`${method}() takes no arguments; pass filters to jobs(), and preview a change with count()`);
-}
-
-// Returns whether the cluster is below feature level 8, and so accepts only one state at a time.
-function rejectsStates(error) {
-  return error instanceof Invalid && (error.field === "states" || error.message.startsWith("states: no such key"));
 }
 
 export class Selection {
@@ -86,30 +79,15 @@ export class Selection {
   async _run(action, states, fields) {
     if (!fields.dry && !this.states && Object.keys(this.where).length === 0) throw new TypeError(`${action}All() needs a filter, such as jobs({queue})`);
     const total = {done: 0, refused: 0};
-    let hasStarted = false;
-    const send = async (where, {isRepeat = false} = {}) => {
-      for (let body = {where: {...this.where, ...where}, ...fields}; body;) {
-        const {done = 0, refused = 0, detail, more, next} = await this.client.request("POST", `/v1/jobs/${action}`, body, undefined, this.options);
-        hasStarted = true;
-        total.done += done;
-        if (refused > 0 && !isRepeat) Object.assign(total, {refused: total.refused + refused, reason: total.reason || detail});
-        body = more && {next};
-      }
-    };
     try {
-      let [order, repeats] = [states, []];
-      if (!fields.dry) {
-        await send({states}).catch((error) => {
-          if (hasStarted || !rejectsStates(error)) throw error;
-        });
-        if (hasStarted) return total;
-        if (action === "cancel" && states.includes("executing")) {
-          [order, repeats] = [cancelOrder, WAITING].map((list) => list.filter((state) => states.includes(state)));
+      for (const where of fields.dry ? states.map((state) => ({state})) : [{states}]) {
+        for (let body = {where: {...this.where, ...where}, ...fields}; body;) {
+          const {done = 0, refused = 0, detail, more, next} = await this.client.request("POST", `/v1/jobs/${action}`, body, undefined, this.options);
+          total.done += done;
+          if (refused > 0) Object.assign(total, {refused: total.refused + refused, reason: total.reason || detail});
+          body = more && {next};
         }
       }
-      for (const state of order) await send({state});
-      // The repeats find the jobs that have moved to a state that was already scanned.
-      for (const state of repeats) await send({state}, {isRepeat: true});
     } catch (error) {
       this._throwUnlessUnused(error);
     }

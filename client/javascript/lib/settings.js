@@ -73,7 +73,7 @@ export function settings(options = {}, variables = process.env) {
   const text = environment.KATHIKON_TIMEOUT;
   const usual = text ? parseDuration(text, "KATHIKON_TIMEOUT") : usualTimeoutMs;
   // defineJob() sets isNamedByTask. Such a client keeps the URL of a test node, so that a test can use several clusters.
-  const isTestNode = (node) => (shared.testAddresses || []).includes(addressOf(node));
+  const isTestNode = (node) => shared.testAddresses.includes(addressOf(node));
   const isTested = () => Boolean(shared.testNodes) && (!url || (found.isNamedByTask && !nodes.some(isTestNode)));
   const found = {
     get nodes() {

@@ -11,7 +11,7 @@ if (!globalThis[key]) {
     workers: new Set(), // the running workers
     processId: null, // a random id that all sessions of this process send
     testNodes: null, // the node that testing.js started, for the tasks' clients and the clients without a url
-    testAddresses: [], // of all nodes that testing.js has started; an older copy of this package omits it
+    testAddresses: [], // of all nodes that testing.js has started
   };
 }
 

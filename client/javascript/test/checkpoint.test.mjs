@@ -1,7 +1,7 @@
 // Tests steps, checkpoints and the options for groups and expiry, without a cluster.
 import assert from "node:assert/strict";
 import {test} from "node:test";
-import {Client, Invalid, defineJob} from "kathikon";
+import {Client, defineJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode} from "./fake_node.mjs";
@@ -25,12 +25,9 @@ test("options for groups and expiry become the API's fields", () => {
   for (const [given, why] of invalid) assert.throws(() => defineJob("w", given), why);
 });
 
-test("an older node's rejection says what to upgrade", async (t) => {
-  const isAdvice = (error) => error instanceof Invalid && /does not support.*kathikon cluster upgrade/.test(error.message);
-  const node = await fakeNode(t, () => [400, {detail: "group: no such key; there are id, queue"}]);
-  await assert.rejects(clientOf(t, [node]).enqueue("w", {}, {group: "acme"}), isAdvice);
+test("a 404 from a proxy fails a step, but does not end the lease", async (t) => {
   const {job} = await attemptOf(t, () => [404, {detail: "no such route"}]);
-  await assert.rejects(job.step("charge", assert.fail), isAdvice);
+  await assert.rejects(job.step("charge", assert.fail), {name: "NotFound"});
   assert.ok(!job.signal.aborted);
 });
 

@@ -59,13 +59,11 @@ test("only the rows without a final response go to the next node", async (t) => 
   assert.deepEqual(second.requests.map(tasksOf), [["503", "504"]]);
 });
 
-test("if a shared request is rejected, each job is sent alone, and an old node is not asked again", async (t) => {
-  for (const [status, sharedRequests] of [[400, 2], [405, 1]]) {
-    const node = await fakeNode(t, ({path, body}) => (path === bulk ? [status, {}] : [201, stored(body)]));
-    const client = clientOf(t, [node]);
-    for (let i = 0; i < 2; i++) assert.deepEqual((await enqueueAll(client, ["a", "b"])).map(({outcome}) => outcome), ["new", "new"]);
-    assert.equal(node.requests.filter(({path}) => path === bulk).length, sharedRequests);
-  }
+test("if a shared request is rejected, each job is sent alone", async (t) => {
+  const node = await fakeNode(t, ({path, body}) => (path === bulk ? [400, {}] : [201, stored(body)]));
+  const client = clientOf(t, [node]);
+  for (let i = 0; i < 2; i++) assert.deepEqual((await enqueueAll(client, ["a", "b"])).map(({outcome}) => outcome), ["new", "new"]);
+  assert.equal(node.requests.filter(({path}) => path === bulk).length, 2);
 });
 
 test("after a timeout, each caller gets its own error or is spooled", async (t) => {

@@ -8,6 +8,8 @@ import {Client, Conflict, Discard, JobFailed, defineJob, newJob} from "kathikon"
 import {node} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import steps from "./steps.mjs";
+import {Lease} from "../lib/lease.js";
+import {shared} from "../lib/shared.js";
 
 const factor = Number(process.env.KTH_TIME_FACTOR || 1);
 const soon = {timeoutMs: 30000 * factor};
@@ -211,6 +213,32 @@ test("a member adds to its closed batch from a function, a thread and a process"
   worker.start();
   const {state, members, completed} = await batch.wait(soon);
   assert.deepEqual([state, members, completed], ["succeeded", 13, 12]);
+});
+
+test("a member adds to its closed batch in bulk, and only while it has its lease", async (t) => {
+  const queue = "bulk-members";
+  const batch = await client.batch({}, (open) => open.enqueue("w", {}, {queue}));
+  const {jobs: [claimed]} = await client.request("POST", "/v1/jobs/claim", {queues: [queue], lease_ms: 3600000});
+  const asMember = (does) => shared.attempts.run(new Lease(claimed, {client}), does);
+  const members = (count, options) => Array.from({length: count}, () => newJob("leaf", {}, {queue: "bulk-leaves", batch: batch.id, ...options}));
+  const isClosed = (error) => error instanceof Conflict && /the batch is closed/.test(error.message);
+  const jobs = members(2000);
+  const {mock} = t.mock.method(transport, "call");
+  assert.equal((await asMember(() => client.enqueueMany(jobs))).new, 2000);
+  assert.equal(mock.callCount(), 2);
+  assert.equal((await asMember(() => client.enqueueMany(jobs))).exists, 2000);
+
+  t.mock.method(process, "emitWarning", () => undefined);
+  const [holder, duplicate] = members(2, {unique: "bulk-members"});
+  const mixed = await asMember(() => client.enqueueMany([holder, newJob("leaf", {}, {queue: "bulk-leaves"}), duplicate]));
+  assert.deepEqual([mixed.new, [...mixed.duplicates]], [2, [[duplicate.id, holder.id]]]);
+
+  const other = await client.batch({}, (open) => open.enqueueMany(members(1)));
+  await assert.rejects(asMember(() => client.enqueueMany(members(1, {batch: other.id}))), isClosed);
+  await assert.rejects(client.enqueueMany(members(1)), isClosed);
+  await client.request("POST", `/v1/jobs/${claimed.id}/release`, {token: claimed.token});
+  await assert.rejects(asMember(() => client.enqueueMany(members(1))), isClosed);
+  assert.equal((await client.request("GET", `/v1/batches/${batch.id}`)).members, 2002);
 });
 
 test("a handler module's causes, stray errors and unusable results are reported", async (t) => {

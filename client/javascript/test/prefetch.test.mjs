@@ -108,14 +108,6 @@ test("a prefetched job that was cancelled or lost does not start", async (t) => 
   assert.deepEqual(run.outcomes.filter(([id]) => id === cancelled || id === lost), [[cancelled, "fail"]]);
 });
 
-test("an older cluster turns prefetching off with one warning", async (t) => {
-  const run = await begin(t, {concurrency: 2, prefetch: 20}, () => undefined, ({body}) => body.prefetch && [400, {type: "urn:kathikon:version"}]);
-  await until(() => run.started.length > 20);
-  assert.equal(run.node.requests.filter(({body}) => body.prefetch).length, 1);
-  assert.deepEqual(run.claims.map(({number}) => number), run.claims.map((claim, i) => i + 1));
-  assert.match(run.warnings.join("\n"), /^kathikon: prefetching is off, .*kathikon cluster upgrade`$/);
-});
-
 test("one of several open claims requests extra jobs, and at most one for each of its slots", () => {
   const claims = new Claims();
   claims.finish(claims.begin(8, 0), 8, false);

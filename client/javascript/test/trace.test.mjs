@@ -1,8 +1,7 @@
 // Tests trace propagation with a minimal OpenTelemetry stub and a fake node.
 import assert from "node:assert/strict";
-import {createServer} from "node:http";
 import {test} from "node:test";
-import {Client} from "kathikon";
+import {clientOf, fakeNode} from "./fake_node.mjs";
 import {traced} from "../lib/trace.js";
 
 /* global globalThis */
@@ -13,33 +12,15 @@ globalThis[Symbol.for("opentelemetry.js.api.1")] = {
   trace: {getTracer: () => ({startActiveSpan: (name, options, parent, does) => does(globalThis.newSpan(name, parent, options))})},
 };
 
-test("jobs carry the trace of their sender to nodes that know traces", async (t) => {
-  const bodies = [];
-  const old = {type: "urn:kathikon:invalid", detail: "trace: no such key; there are id, queue"};
-  const made = {new: 1, exists: 0, errors: []};
-  const answers = [[200, {}], [200, made], [200, {...made, errors: [{line: 1, ...old}]}], [200, made], [200, {}], [400, old], [200, {}]];
-  const server = createServer((request, response) => {
-    let body = "";
-    request.on("data", (part) => (body += part)).on("end", () => {
-      bodies.push(JSON.parse(body).trace);
-      const [status, answer] = answers.shift();
-      response.writeHead(status, {"Content-Type": status < 300 ? "application/json" : "application/problem+json"}).end(JSON.stringify(answer));
-    });
-  });
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const clients = [1, 2].map(() => new Client({url: `http://127.0.0.1:${server.address().port}`}));
-  t.after(() => {
-    clients.forEach((client) => client.close());
-    server.close();
-  });
-  globalThis.activeTrace = {traceparent: "00-a-b-01", tracestate: "x=1"};
-  const known = "00-a-b-01 x=1";
-  await clients[0].enqueue("w");
-  await clients[0].enqueueMany([{worker: "w"}]);
-  await clients[0].enqueueMany([{worker: "w"}]); // refused, and sent again without
-  await clients[0].enqueue("w");
-  await clients[1].enqueue("w"); // the same
-  assert.deepEqual(bodies, [known, known, known, undefined, undefined, known, undefined]);
+test("jobs carry the trace of their sender, if it has one", async (t) => {
+  const node = await fakeNode(t, () => [200, {new: 1, exists: 0, errors: []}]);
+  const client = clientOf(t, [node]);
+  for (const trace of [undefined, {traceparent: "00-a-b-01", tracestate: "x=1"}]) {
+    globalThis.activeTrace = trace;
+    await client.enqueue("w");
+    await client.enqueueMany([{worker: "w"}]);
+  }
+  assert.deepEqual(node.requests.map(({body}) => body.trace), [undefined, undefined, "00-a-b-01 x=1", "00-a-b-01 x=1"]);
 });
 
 test("an attempt is a span, child of its sender's, and has its error", async () => {
