@@ -45,7 +45,6 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 	} else if err != nil {
 		ending = &outcome{"release", nil, err}
 	}
-	isUnsupported := false
 	var starting sync.WaitGroup
 	if len(response.Jobs) > maxInFlight {
 		defer e.bulkRoutes["complete"].pause()()
@@ -58,13 +57,10 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 			e.undecodable, e.singleClaims = ending, 2*clamp(clamp(e.Concurrency, 1, maxClaimJobs)+one.prefetch, 1, maxClaimJobs)
 		}
 		delete(e.since, "refused")
-		isUnsupported = e.prefetch.noteClaim(one.prefetch, len(response.Jobs) == wanted, e.Concurrency)
+		e.prefetch.noteClaim(one.prefetch, len(response.Jobs) == wanted, e.Concurrency)
 		e.claims.finish(one, len(response.Jobs), e.Concurrency > fewSlots && e.prefetch.meanTime < shortJob, e.prefetch.target >= e.Concurrency)
 		e.accept(response.Jobs, one.count, sent, &starting)
 	})
-	if isUnsupported {
-		e.log.Warn("kathikon: prefetching is off, because the cluster does not support it; " + upgradeAdvice)
-	}
 	// Short jobs finish as soon as they start. One request then completes them all, and one claim
 	// refills all their slots.
 	starting.Wait()
@@ -125,12 +121,6 @@ func (e *engine) claimFailed(one *claim, err error) error {
 		return err
 	}
 	if e.dropForbidden(err) {
-		return nil
-	}
-	// An old cluster rejects the key "prefetch". The claim had no effect, so send it without the key.
-	mayBeOld := one.prefetch > 0 && errors.Is(err, ErrInvalid)
-	e.set(func() { one.prefetch, e.prefetch.wasRejected = 0, mayBeOld })
-	if mayBeOld {
 		return nil
 	}
 	return err

@@ -65,7 +65,7 @@ func NewClient(config Config) (*Client, error) {
 		if c.spool, err = NewSpool(config.Spool); err != nil && isSpoolGiven {
 			return nil, err
 		}
-		// The variable may be meant for other programs, because release 0.3.0 did not read it.
+		// The variable may be meant for other programs.
 		if err != nil && !hasWarnedOfSpool.Swap(true) {
 			c.log.Warn("kathikon: ignoring KATHIKON_SPOOL", "error", err)
 		}

@@ -13,8 +13,7 @@ const (
 	maxHold        = 50 * time.Millisecond // the longest time for which a row waits
 	maxSharedRows  = 256
 	maxSharedBytes = 1 << 20
-	maxRowBytes    = 128 << 10   // a larger row gains nothing from sharing a request
-	oldNodePause   = time.Minute // how long to avoid a bulk route that a node does not have
+	maxRowBytes    = 128 << 10 // a larger row gains nothing from sharing a request
 )
 
 // coalescer combines concurrent calls into requests to a bulk route. A call waits only while other
@@ -32,7 +31,6 @@ type coalescer struct {
 	pauses   int
 	waiting  []*row
 	hold     *time.Timer // ends the wait of those rows; nil if no row waits
-	offUntil time.Time
 }
 
 // receipt is a node's response about one job.
@@ -61,10 +59,7 @@ func (s *coalescer) call(ctx context.Context, single request, body []byte, respo
 	}
 	start := time.Now()
 	s.mu.Lock()
-	if start.Before(s.offUntil) {
-		s.mu.Unlock()
-		return c.call(ctx, single, response)
-	} else if s.inFlight < maxInFlight && s.pauses == 0 {
+	if s.inFlight < maxInFlight && s.pauses == 0 {
 		s.inFlight++
 		defer s.countDown(&s.inFlight)
 		s.mu.Unlock()
@@ -221,10 +216,5 @@ func (s *coalescer) fail(rows []*row, err error) {
 	hadNoEffect := errors.As(err, &apiErr) && apiErr.Kind != nil && apiErr.Kind != ErrOutcomeUnknown
 	for _, one := range rows {
 		one.err, one.maybeDone = err, !hadNoEffect
-	}
-	if hadNoEffect && (apiErr.Status == http.StatusNotFound || apiErr.Status == http.StatusMethodNotAllowed) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.offUntil = time.Now().Add(oldNodePause)
 	}
 }

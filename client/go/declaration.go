@@ -101,5 +101,5 @@ func (c *Client) Declare(ctx context.Context, declaration Declaration) ([]Change
 	}
 	var response struct{ Changes []Change }
 	err := c.Request(ctx, http.MethodPost, "/v1/declare", body, &response)
-	return response.Changes, explainOldNode(err)
+	return response.Changes, err
 }

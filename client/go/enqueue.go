@@ -20,7 +20,8 @@ type encodedJob struct {
 type jobObserver interface{ Observe(NewJob) }
 
 // prepare assigns the job's id and encodes the job. The batch is nil unless the job is a member.
-func (c *Client) prepare(ctx context.Context, job NewJob, batch *Batch) (encodedJob, error) {
+// The extra fields are added to the request body.
+func (c *Client) prepare(ctx context.Context, job NewJob, batch *Batch, extra fields) (encodedJob, error) {
 	if err := c.checkCluster(&job); err != nil {
 		return encodedJob{}, err
 	}
@@ -28,10 +29,6 @@ func (c *Client) prepare(ctx context.Context, job NewJob, batch *Batch) (encoded
 	job = batch.withKey(job).withID()
 	if job.Trace == "" {
 		job.Trace = c.traceContext(ctx)
-	}
-	extra := fields{}
-	if id, token := c.membership(ctx, job.Batch); id != "" {
-		extra["member"], extra["member_token"] = id, token
 	}
 	body, err := job.encodeWith(extra)
 	if observer, isTest := c.config.HTTP.(jobObserver); isTest && err == nil {
@@ -48,31 +45,30 @@ func (c *Client) Enqueue(ctx context.Context, job NewJob) (*Job[json.RawMessage]
 }
 
 func enqueue[R any](ctx context.Context, c *Client, job NewJob, batch *Batch) (*Job[R], error) {
-	call, made := startCall(), &Job[R]{client: c}
+	call := startCall()
 	batch = c.batchFor(&job, batch)
-	encoded, err := c.prepare(ctx, job, batch)
-	if err == nil {
-		*made, err = send[R](ctx, c, call, encoded, batch)
+	extra := fields{}
+	if id, token := c.membership(ctx, job.Batch); id != "" { // a shared request has no lease header
+		extra["member"], extra["member_token"] = id, token
 	}
-	return made, err
-}
-
-// send enqueues one prepared job.
-func send[R any](ctx context.Context, c *Client, call *fileNames, job encodedJob, batch *Batch) (Job[R], error) {
+	encoded, err := c.prepare(ctx, job, batch, extra)
+	if err != nil {
+		return &Job[R]{client: c}, err
+	}
 	if batch != nil && batch.isFilled {
-		batch.skip(job)
-		return Job[R]{ID: job.ID, Outcome: "exists", client: c}, nil
+		batch.skip(encoded)
+		return &Job[R]{ID: encoded.ID, Outcome: "exists", client: c}, nil
 	}
 	var stored receipt
-	isSpooled, err := c.sendOrSpool(ctx, call, []encodedJob{job}, rawJSON(job.body), func(single request) error {
-		return c.enqueues.call(ctx, single, job.body, &stored)
+	isSpooled, err := c.sendOrSpool(ctx, call, []encodedJob{encoded}, rawJSON(encoded.body), func(single request) error {
+		return c.enqueues.call(ctx, single, encoded.body, &stored)
 	})
-	made := Job[R]{ID: stored.ID, State: stored.State, Outcome: stored.Outcome, client: c}
+	made := &Job[R]{ID: stored.ID, State: stored.State, Outcome: stored.Outcome, client: c}
 	var apiErr *Error
 	if isSpooled {
-		made.ID, made.Outcome = job.ID, "spooled"
+		made.ID, made.Outcome = encoded.ID, "spooled"
 	} else if errors.As(err, &apiErr) {
-		if apiErr.Job = job.NewJob; apiErr.Type == "duplicate" {
+		if apiErr.Job = encoded.NewJob; apiErr.Type == "duplicate" {
 			made.ID, made.Outcome, err = apiErr.Holder, apiErr.Type, c.checkDuplicate(apiErr, batch)
 		}
 	}
@@ -103,13 +99,12 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, given *Batch) (
 	upload := &bulk{client: c, call: startCall(), made: Made{Duplicates: map[string]string{}}}
 	for _, job := range jobs {
 		batch := c.batchFor(&job, given)
-		encoded, err := c.prepare(ctx, job, batch)
+		encoded, err := c.prepare(ctx, job, batch, fields{})
 		if err != nil {
 			return upload.made, err
 		}
-		// Before release 0.5, a bulk request cannot carry a member's lease token.
-		if member, _ := c.membership(ctx, job.Batch); member != "" || batch != nil && batch.isFilled {
-			err = upload.sendSingly(ctx, encoded, batch)
+		if batch != nil && batch.isFilled {
+			err = upload.skip(ctx, encoded, batch)
 		} else {
 			err = upload.add(ctx, encoded, batch)
 		}
@@ -150,24 +145,14 @@ func (b *bulk) add(ctx context.Context, job encodedJob, batch *Batch) error {
 	return b.flush(ctx)
 }
 
-// sendSingly sends the pending jobs, and then this job in a separate request.
-func (b *bulk) sendSingly(ctx context.Context, job encodedJob, batch *Batch) error {
+// skip counts a member of a batch that an earlier call has filled. It first sends the pending jobs,
+// so that Made.IDs keeps the order of the input.
+func (b *bulk) skip(ctx context.Context, job encodedJob, batch *Batch) error {
 	if err := b.flush(ctx); err != nil {
 		return err
 	}
-	stored, err := send[any](ctx, b.client, b.call, job, batch)
-	if err != nil {
-		return err
-	}
-	b.made.IDs = append(b.made.IDs, stored.ID)
-	switch stored.Outcome {
-	case "duplicate":
-		b.made.Duplicates[job.ID] = stored.ID
-	case "exists":
-		b.made.Exists++
-	default:
-		b.made.New++
-	}
+	batch.skip(job)
+	b.made.Exists, b.made.IDs = b.made.Exists+1, append(b.made.IDs, job.ID)
 	return nil
 }
 

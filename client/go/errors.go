@@ -2,7 +2,6 @@ package kathikon
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 )
 
@@ -42,11 +41,6 @@ func (e *Error) Is(target error) bool {
 // Unwrap returns the client-side cause, such as context.Canceled, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
-const upgradeAdvice = "upgrade all nodes and run `kathikon cluster upgrade`"
-
-// newerKey matches the message with which a node before release 0.4.0 rejects a group or an expiry.
-var newerKey = regexp.MustCompile(`\b(group|expires)\w*: no such key`)
-
 // problem is the body of an error response.
 type problem struct {
 	Type, Title, Detail, Field, Holder string
@@ -58,9 +52,6 @@ func (p problem) error() *Error {
 		503: ErrUnavailable, 504: ErrOutcomeUnknown, 507: ErrFull}[p.Status]
 	if kind == nil && p.Status < 500 {
 		kind = ErrInvalid
-	}
-	if newerKey.MatchString(p.Detail) {
-		p.Detail += "; to use this option, " + upgradeAdvice
 	}
 	return &Error{Kind: kind, Type: strings.TrimPrefix(p.Type, "urn:kathikon:"), Status: p.Status, Detail: or(p.Detail, p.Title),
 		Field: p.Field, Holder: p.Holder}

@@ -18,7 +18,7 @@ func (i *clusterID) get() string {
 	return i.id
 }
 
-// confirm remembers the id in a successful response. Nodes before release 0.4.0 send none.
+// confirm remembers the id in a successful response, if the response has one.
 func (i *clusterID) confirm(id string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -36,8 +36,6 @@ type Options struct {
 	Meta        any           `api:"meta"`           // up to 4 KiB of JSON stored with the job
 	Trace       string        `api:"trace"`          // W3C trace context for Running.Trace; default: from Config.Tracing
 
-	// The following options need nodes of release 0.4.0 or later.
-
 	Group        string        `api:"group"`         // the groups of a queue, such as tenants, take turns
 	GroupLimit   int           `api:"group_limit"`   // maximum number of the group's jobs running at once
 	GroupOrdered bool          `api:"group_ordered"` // run the group's jobs one at a time, in order

@@ -48,7 +48,7 @@ func TestOnlyAnIgnoredKeyCausesOneWarning(t *testing.T) {
 				if route == "spool" {
 					sent.ID, err = client.spool.Enqueue(job)
 				} else {
-					sent, err = client.prepare(context.Background(), job, nil)
+					sent, err = client.prepare(context.Background(), job, nil, fields{})
 				}
 				if err != nil || sent.ID != test.id || log.count != test.warnings {
 					t.Errorf("%s, %s: id %s instead of %s, %d warnings, error %v", name, route, sent.ID, test.id, log.count, err)

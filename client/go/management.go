@@ -41,7 +41,7 @@ type WorkerInfo struct {
 func (c *Client) FindUnique(ctx context.Context, unique, queue string) (*Info, error) {
 	var response struct{ Job *Info }
 	err := c.Request(ctx, http.MethodGet, "/v1/unique?"+url.Values{"key": {unique}, "queue": {queue}}.Encode(), nil, &response)
-	return response.Job, explainOldNode(err)
+	return response.Job, err
 }
 
 // Queue returns the record of a queue. An unused queue has zero counts.
@@ -140,13 +140,6 @@ func eachRow[Row any](ctx context.Context, send requester, path string, query ur
 func ignoreNotFound(err error) error {
 	if errors.Is(err, ErrNotFound) {
 		return nil
-	}
-	return err
-}
-
-func explainOldNode(err error) error {
-	if errors.Is(err, ErrNotFound) {
-		return &Error{Kind: ErrInvalid, Type: "version", Status: http.StatusNotFound, Detail: "this call needs release 0.5 or later; upgrade all nodes"}
 	}
 	return err
 }

@@ -15,11 +15,10 @@ const (
 // claims only when a slot is free, so the buffer never holds more than one response, whose size the
 // node limits. The engine's lock guards all fields.
 type prefetcher struct {
-	limit       int
-	target      int           // number of extra jobs for the next claim
-	meanTime    time.Duration // of a handler, or 0 if it is unknown
-	wasRejected bool          // the pending claim was rejected while it asked for extra jobs
-	buffer      []*Running
+	limit    int
+	target   int           // number of extra jobs for the next claim
+	meanTime time.Duration // of a handler, or 0 if it is unknown
+	buffer   []*Running
 }
 
 func (p *prefetcher) noteHandler(took time.Duration) {
@@ -28,22 +27,17 @@ func (p *prefetcher) noteHandler(took time.Duration) {
 }
 
 // noteClaim adapts the target to a successful claim that asked for this many extra jobs. The target
-// grows while extra jobs arrive and handlers are quick. noteClaim returns true, once, if the cluster
-// does not support prefetching.
-func (p *prefetcher) noteClaim(extra int, isFull bool, concurrency int) (isUnsupported bool) {
-	if isUnsupported, p.wasRejected = p.wasRejected, false; isUnsupported {
-		p.limit = 0
-	}
+// grows while extra jobs arrive and handlers are quick.
+func (p *prefetcher) noteClaim(extra int, isFull bool, concurrency int) {
 	if !isFull || p.meanTime == 0 {
 		p.target = 0
-		return isUnsupported
+		return
 	}
 	affordable := time.Duration(clamp(concurrency, 1, maxSessionJobs)) * bufferedWork / p.meanTime
 	if extra > 0 || p.target == 0 {
 		p.target = 2*p.target + 1
 	}
 	p.target = clamp(clamp(p.target, 0, p.limit), 0, int(clamp(affordable, 0, maxClaimJobs)))
-	return isUnsupported
 }
 
 // startPrefetched fills the unreserved slots from the buffer, or releases the buffer's jobs if they must

@@ -2,7 +2,6 @@ package kathikon
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,9 +11,6 @@ import (
 var jobStates = []string{"scheduled", "retryable", "available", "executing", "completed", "discarded", "cancelled"}
 
 var waitingStates, unfinishedStates, finalStates = jobStates[:3], jobStates[:4], jobStates[4:]
-
-// Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
-var cancelOrder = append([]string{"scheduled", "available", "retryable", "executing"}, finalStates...)
 
 // Selection is the set of jobs that match some filters. Each filter returns a new Selection:
 //
@@ -103,16 +99,14 @@ func (s Selection) statesOr(defaults []string) []string {
 	return defaults
 }
 
-// eachState calls visit for each state that is in both lists, and stops at the first error.
-func eachState(order, selected []string, visit func(state string) error) (err error) {
-	for _, state := range order {
-		for _, other := range selected {
-			if state == other && err == nil {
-				err = visit(state)
-			}
+// eachState calls visit for each state, and stops at the first error.
+func eachState(states []string, visit func(state string) error) error {
+	for _, state := range states {
+		if err := visit(state); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // request works like [Client.Request], but treats an unused queue as empty.
@@ -129,7 +123,7 @@ func (s Selection) Each(ctx context.Context, visit func(*Info) error) error {
 	if s.err != nil {
 		return s.err
 	}
-	return eachState(jobStates, s.statesOr(jobStates), func(state string) error {
+	return eachState(s.statesOr(jobStates), func(state string) error {
 		query := url.Values{"state": {state}}
 		for name, value := range s.where {
 			query.Set(name, value)
@@ -172,7 +166,6 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 	if s.where == nil && s.states == nil && first["dry"] == nil {
 		return total, invalid("where", "a bulk %s needs a filter, such as Jobs().Queue(name)", action)
 	}
-	hasStarted, isRepeat := false, false
 	send := func(where fields) error {
 		for name, value := range s.where {
 			where[name] = value
@@ -185,37 +178,19 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 			}
 			failure := s.request(ctx, http.MethodPost, "/v1/jobs/"+action, body, &part)
 			total.Done += part.Done
-			if part.Refused > 0 && !isRepeat {
+			if part.Refused > 0 {
 				total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)
 			}
 			if failure != nil || part.Next == "" {
 				return failure
 			}
-			body, hasStarted = fields{"next": part.Next}, true
+			body = fields{"next": part.Next}
 		}
 	}
-	order, repeats := jobStates, []string{}
 	if states = s.statesOr(states); first["dry"] == nil {
-		if err = send(fields{"states": states}); hasStarted || !rejectsStates(err) {
-			return total, err
-		}
-		for _, state := range states {
-			if action == "cancel" && state == "executing" {
-				order, repeats = cancelOrder, waitingStates
-			}
-		}
-	}
-	sendState := func(state string) error { return send(fields{"state": state}) }
-	if err = eachState(order, states, sendState); err == nil {
-		// The repeats find the jobs that have moved to a state that was already scanned.
-		isRepeat = true
-		err = eachState(repeats, states, sendState)
+		err = send(fields{"states": states})
+	} else {
+		err = eachState(states, func(state string) error { return send(fields{"state": state}) })
 	}
 	return total, err
-}
-
-// rejectsStates reports whether the cluster is below feature level 8, and so accepts only one state at a time.
-func rejectsStates(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Is(ErrInvalid) && (e.Field == "states" || strings.HasPrefix(e.Detail, "states: no such key"))
 }

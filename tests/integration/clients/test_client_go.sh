@@ -3,7 +3,7 @@
 # and a realistic application. Arguments select parts by name. The tests use the first Go on the PATH, and no network.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
-export HOME=$scratch GOPROXY=off GOTOOLCHAIN=local GOWORK=auto GOSUMDB=off GOFLAGS='-modcacherw -trimpath -count=1'
+export HOME=$scratch GOPROXY=off GOTOOLCHAIN=local GOWORK=off GOSUMDB=off GOFLAGS='-modcacherw -trimpath -count=1'
 export GOPATH=$scratch/gopath GOMODCACHE=$scratch/modules XDG_CONFIG_HOME=$scratch/config GIT_CONFIG_GLOBAL=$scratch/gitconfig
 package=$root/client/go programs=$root/tests/integration/clients/go
 
@@ -12,11 +12,6 @@ git config --global protocol.allow never
 git config --global protocol.file.allow always
 quietly make_repository go
 quietly git -C "$repository" tag client/go/v0.99.0
-
-generated() {
-  "$package/testing/copy-kathikontest" "$scratch/copy"
-  diff -r "$scratch/copy" "$package/kathikontest" || fail 'client/go/kathikontest is out of date; run client/go/testing/copy-kathikontest'
-}
 
 suite() {
   GOFLAGS='' run_suite go go test -v -race -count=1 ./...
@@ -46,13 +41,6 @@ vendor() {
 pages() {
   mkdir "$scratch/page" && cd "$scratch/page" && go mod init example && readme_script clone | bash -e || return 1
   run_readme go . && grep '^ok .*example/tasks' said && uses_sandbox go test -p 1 -count 1 ./tasks
-}
-
-# A released program imports the package as "kathikon", here with vendoring. test_package_compatibility.sh runs such programs.
-short_path() {
-  mkdir "$scratch/released" && cd "$scratch/released" && cp "$root"/tests/releases/programs/0.3.0/go/*.go . &&
-    go mod init released && go mod edit -require=kathikon@v0.0.0 -replace="kathikon=$package" && vendor &&
-    go test -mod=vendor -vet=off -run TestRecorded .
 }
 
 # The application's library gets the package from the files of a release, as the README describes. The application is vendored.
@@ -91,5 +79,5 @@ application() {
   wait "$shop" || fail 'the application did not shut down gracefully'
 }
 
-[ $# -gt 0 ] || set -- generated suite tls pages short_path application
+[ $# -gt 0 ] || set -- suite tls pages application
 run_parts "$@"

@@ -117,7 +117,7 @@ package main
 import (
 	"context"
 
-	"kathikon"
+	kathikon "kathikon.example/kathikon.git/client/go"
 )
 
 func main() {
@@ -137,7 +137,8 @@ func main() {
 GO
 export GOFLAGS=-trimpath GOPROXY=off GOTOOLCHAIN=local
 quietly go mod init sums
-quietly go mod edit -require=kathikon@v0.0.0 -replace="kathikon=$PWD/kathikon-go-$version"
+module=kathikon.example/kathikon.git/client/go
+quietly go mod edit -require="$module@v0.0.0" -replace="$module=$PWD/kathikon-go-$version"
 quietly timeout $((60 * factor)) go run sum.go
 passed 'and one of the package for Go'
 

@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -96,6 +99,67 @@ func testGrowingBatch(t *testing.T, client *kathikon.Client) {
 	expect(t, "<nil>", batch.Wait(ctx))
 	expect(t, "succeeded with 4 of 5; 4: no such page", must(report.Find(client, batch.JobID).Result(ctx)))
 }
+
+// enqueueCounter is a transport that counts the enqueue requests.
+type enqueueCounter struct{ atomic.Int32 }
+
+func (c *enqueueCounter) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/v1/jobs" {
+		c.Add(1)
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
+
+func testBulkMembers(t *testing.T, client *kathikon.Client) {
+	requests, isDone := &enqueueCounter{}, &atomic.Bool{}
+	counted := clientOf(t, kathikon.Config{URL: nodeURL, HTTP: requests, Log: &lines{}})
+	grow := kathikon.NewTask[any, any]("grow", kathikon.Options{Queue: "bulk-members", MaxAttempts: 1})
+	leaf := kathikon.NewTask[any, any]("leaf", kathikon.Options{Queue: "bulk-leaves"})
+	closedWith := func(job kathikon.NewJob) *kathikon.Batch {
+		return must(client.Batch(soon(t), kathikon.NewBatch{}, func(batch *kathikon.Batch) error {
+			_, err := batch.Enqueue(soon(t), job)
+			return err
+		}))
+	}
+	own, other := closedWith(grow.Job(nil)), closedWith(leaf.Job(nil))
+	isClosed := func(ctx context.Context, batch *kathikon.Batch) bool {
+		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{leaf.Job(nil)})
+		return errors.Is(err, kathikon.ErrConflict) && strings.Contains(err.Error(), "the batch is closed")
+	}
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Log: &lines{}})
+	grow.Handle(worker, func(ctx context.Context, _ any) (any, error) {
+		defer isDone.Store(true)
+		var jobs []kathikon.NewJob
+		for i := 0; i < 2000; i++ {
+			jobs = append(jobs, leaf.Job(nil, kathikon.Options{Batch: own.ID}))
+		}
+		made, err := counted.EnqueueMany(ctx, jobs)
+		expect(t, "<nil> 2000 2000 2", err, made.New, len(made.IDs), requests.Load())
+		made, err = counted.EnqueueMany(ctx, jobs)
+		expect(t, "<nil> 2000", err, made.Exists)
+
+		unique := kathikon.Options{Batch: own.ID, Unique: "bulk-members"}
+		holder, outsider := leaf.Job(nil, unique), leaf.Job(nil)
+		made, err = counted.EnqueueMany(ctx, []kathikon.NewJob{holder, outsider, leaf.Job(nil, unique)})
+		expect(t, fmt.Sprint("<nil> 2 ", []string{holder.ID, outsider.ID, holder.ID}), err, made.New, made.IDs)
+
+		expect(t, "true true", isClosed(ctx, other), isClosed(soon(t), own))
+		running := kathikon.Current(ctx)
+		err = client.Request(ctx, http.MethodPost, "/v1/jobs/"+running.ID+"/complete", map[string]string{"token": running.Token}, nil)
+		expect(t, "<nil> true", err, isClosed(uncancelled{ctx}, own))
+		return nil, nil
+	})
+	works(t, worker)
+	eventually(t, "the handler returns", isDone.Load)
+	expect(t, "<nil>", client.Request(soon(t), http.MethodGet, "/v1/batches/"+own.ID, nil, own))
+	expect(t, "2002", own.Members)
+}
+
+// uncancelled has a handler's values, but outlives its lease.
+type uncancelled struct{ context.Context }
+
+func (uncancelled) Done() <-chan struct{} { return nil }
+func (uncancelled) Err() error            { return nil }
 
 func reportFailures(ctx context.Context, _ any) (string, error) {
 	batch := must(kathikon.Current(ctx).UpstreamBatch())

@@ -110,8 +110,3 @@ func TestARecordedJobKeepsItsOptionsAndSteps(t *testing.T) {
 	expect(t, "1 0", len(must(recorder.Drain(soon(t), worker))), len(must(recorder.Drain(soon(t), worker))))
 	expect(t, "8", calls.Load())
 }
-
-func TestAnOldNodesRejectionOfAGroupSaysWhatToDo(t *testing.T) {
-	there := serve(t, says(400, "application/problem+json", `{"type":"urn:kathikon:invalid","detail":"group: no such key; there are id"}`))
-	expect(t, "true", strings.Contains(enqueue(t, kathikon.Config{URL: there.URL}).Error(), "kathikon cluster upgrade"))
-}

@@ -1,4 +1,4 @@
-// Tests that concurrent calls share requests and keep their own outcomes, and that prefetching yields to an old cluster.
+// Tests that concurrent calls share requests and keep their own outcomes, and tests prefetching.
 package kathikon_test
 
 import (
@@ -135,36 +135,10 @@ func TestASharedRequestThatMayHaveArrivedGivesAnUnknownOutcome(t *testing.T) {
 	expect(t, "[unknown:true]", share(t, kathikon.Config{Timeout: scaled(time.Second)}, refuses(503, "unavailable"), dies).outcomes(soon(t), t))
 }
 
-func TestJobsGoAloneToANodeWithoutTheBulkRoute(t *testing.T) {
+func TestJobsGoAloneIfTheirSharedRequestIsRejected(t *testing.T) {
 	t.Parallel()
-	old := share(t, kathikon.Config{Timeout: hang}, made, func(w http.ResponseWriter, r *http.Request, _ []string) { refuses(405, "method")(w, r) })
-	expect(t, "[new:true]", old.outcomes(soon(t), t))
-	old.rows = map[string]bool{}
-	expect(t, "[]", old.outcomes(soon(t), t))
-}
-
-func TestPrefetchingTurnsItselfOffOnAnOldCluster(t *testing.T) {
-	t.Parallel()
-	var rejected, served atomic.Int32
-	there := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body := string(must(io.ReadAll(r.Body))); strings.Contains(body, "prefetch") {
-			rejected.Add(1)
-			refuses(400, "invalid")(w, r)
-		} else if r.URL.Path == "/v1/jobs/claim" {
-			says(200, "application/json", fmt.Sprintf(`{"jobs":[{"id":"1","worker":"w","token":"%d","lease_ms":3600000}]}`, served.Add(1)))(w, r)
-		} else {
-			says(200, "application/json", `{}`)(w, r)
-		}
-	}))
-	t.Cleanup(there.Close)
-	log := &lines{}
-	worker := kathikon.NewWorker(clientOf(t, kathikon.Config{URL: there.URL}), kathikon.WorkerConfig{Concurrency: 1, Prefetch: 10, Log: log})
-	kathikon.NewTask[any, any]("w").Handle(worker, returning(nil, nil))
-	works(t, worker)
-	eventually(t, "the worker warns", func() bool { return log.has("prefetching is off") })
-	before := served.Load()
-	eventually(t, "the worker claims more jobs", func() bool { return served.Load() > before+10 })
-	expect(t, "1", rejected.Load())
+	rejects := func(w http.ResponseWriter, r *http.Request, _ []string) { refuses(400, "invalid")(w, r) }
+	expect(t, "[new:true]", share(t, kathikon.Config{Timeout: hang}, made, rejects).outcomes(soon(t), t))
 }
 
 // Progress is sent on a best-effort basis, so the node hands out jobs until one has succeeded.

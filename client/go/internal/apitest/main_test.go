@@ -1,5 +1,4 @@
-// The tests of the public API. They need a separate directory, because "go mod tidy" resolves the
-// imports of a dependency's tests, which fails in a program that imports the module as "kathikon".
+// The tests of the public API.
 package kathikon_test
 
 import (

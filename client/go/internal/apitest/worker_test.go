@@ -90,6 +90,7 @@ func TestWithANode(t *testing.T) {
 		"keyed batch": testKeyedBatch, "growing batch": testGrowingBatch, "duplicates": testDuplicateMembers, "chain": testKeyedChain,
 		"shared enqueues": testConcurrentEnqueues, "groups": testGroups, "expiry": testExpiry, "steps": testSteps, "lost checkpoint": testCheckpointAfterLostLease,
 		"late handler": testAroundALateHandler, "discard hook": testShutdownWaitsForOnDiscard, "extra members": testExtraMembers,
+		"bulk members": testBulkMembers,
 	} {
 		test := test
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, client) })

@@ -280,6 +280,15 @@ func main() {
 		_, err := client.Enqueue(ctx, member(kathikon.Current(ctx).Batch))
 		return nil, err
 	})
+	handle("grow-many", func(ctx context.Context, _ none) (any, error) {
+		jobs := make([]kathikon.NewJob, 2000)
+		for i := range jobs {
+			jobs[i] = member(kathikon.Current(ctx).Batch)
+			jobs[i].Queue += "-2"
+		}
+		made, err := client.EnqueueMany(ctx, jobs)
+		return made.New, err
+	})
 	handle("fan-out", func(ctx context.Context, _ none) (any, error) {
 		results := make(chan error, 20)
 		for i := 0; i < cap(results); i++ {
