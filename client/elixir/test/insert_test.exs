@@ -105,16 +105,43 @@ defmodule InsertTest do
              Kathikon.request("GET", "/v1/schedules/nightly")
   end
 
-  test "a repeat matches the job that release 0.3.0 sent, and other content is a conflict" do
-    # Every OTP release iterates over a map of this size in hash order.
-    args = Map.new(1..40, &{"key #{&1}", "a \"quoted\" line\n"})
-    pairs = Enum.map_join(args, ",", fn {key, _} -> ~s("#{key}":) <> ~S("a \u0022quoted\u0022 line\u000A") end)
-    job = Job.build(MyWorker, args, queue: :repeat, key: "sent by 0.3.0")
-    body = ~s({"id":"#{job.id}","worker":"MyWorker","queue":"repeat","priority":0,"args":{#{pairs}}})
-    assert {:ok, %{"outcome" => "new"}} = Kathikon.request("POST", "/v1/jobs", {"application/json", body})
+  test "a repeat matches its job, and other content is a conflict" do
+    job = Job.build(MyWorker, Map.new(1..40, &{"key #{&1}", "a \"quoted\" line\n"}), queue: :repeat, key: "repeat")
+    assert {:ok, %{outcome: :new}} = Kathikon.insert(job)
     assert {:ok, %{outcome: :exists, inserted_at: %DateTime{}}} = Kathikon.insert(job)
     assert {:ok, %{new: 0, exists: 1}} = Kathikon.insert_all([job])
     assert {:error, %Error{reason: :conflict}} = Kathikon.insert(put_in(job.args["key 1"], "other"))
+    assert {:error, %Error{reason: :conflict}} = Kathikon.insert_all([put_in(job.args["key 1"], "other")])
+  end
+
+  test "a member adds to its closed batch in bulk, and only while it has its lease" do
+    leaves = fn count, options -> for _ <- 1..count, do: Job.build(MyWorker, %{}, [queue: :bulk_leaves] ++ options) end
+    {:ok, own} = Kathikon.batch([], &Kathikon.insert(MyWorker, %{}, queue: :bulk_members, batch: &1, lease: 3600))
+    {:ok, other} = Kathikon.batch([], &Kathikon.insert_all(leaves.(1, batch: &1)))
+    [%{"id" => id, "token" => token}] = claim(:bulk_members)
+    running = %Job{id: id, lease: %{client: Client.default(), batch: own, token: token}}
+    as_member = fn jobs -> Kathikon.Context.bind(:job, running, fn -> Kathikon.insert_all(jobs) end) end
+
+    jobs = leaves.(2000, batch: own)
+    assert {:ok, %{new: 2000}} = as_member.(jobs)
+    assert {:ok, %{new: 0, exists: 2000}} = as_member.(jobs)
+    [holder, duplicate] = leaves.(2, batch: own, unique: "bulk members")
+    assert {:ok, %{new: 2, duplicates: duplicates}} = as_member.([holder] ++ leaves.(1, []) ++ [duplicate])
+    assert duplicates == %{duplicate.id => holder.id}
+
+    # A rejected member does not keep the later members of its request out.
+    [changed, later] = [%{hd(jobs) | args: %{other: true}} | leaves.(1, batch: own)]
+    assert {:error, %Error{reason: :conflict}} = as_member.([changed, later])
+
+    rejections = [as_member.(leaves.(1, batch: other)), Kathikon.insert_all(leaves.(1, batch: own))]
+    {:ok, _} = Kathikon.request("POST", "/v1/jobs/#{id}/release", %{token: token})
+
+    for rejection <- [as_member.(leaves.(1, batch: own)) | rejections] do
+      assert {:error, %Error{reason: :conflict, message: message}} = rejection
+      assert message =~ "the batch is closed"
+    end
+
+    assert {:ok, %{"members" => 2003}} = Kathikon.request("GET", "/v1/batches/#{own}")
   end
 
   test "a batch with a key continues where a failed attempt stopped" do

@@ -69,7 +69,7 @@ defmodule JobTest do
     end
   end
 
-  test "an unknown option that a release ignored is logged once" do
+  test "an unknown option is logged once" do
     Logs.subscribe()
     for _ <- 1..2, do: assert({:ok, _} = Kathikon.insert_all([], bacth: 1))
     Logs.await("bacth is not an option of this function; did you mean batch?")

@@ -73,8 +73,6 @@ defmodule PoolsTest do
 
   test "a queue that no task names is served only on the clusters that the worker already serves" do
     assert pools(workers: [Charge], queues: [:urgent]) == [{["urgent"], 10, false}]
-    released = WorkerPools.plan!([workers: [Charge], queues: [:urgent, :charges]], "0.5")
-    assert Enum.sort(Enum.map(released, & &1[:queues])) == [["charges"], ["urgent"]]
   end
 
   test "only the first pool serves a queue of a cluster that has two addresses" do

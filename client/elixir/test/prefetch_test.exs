@@ -31,10 +31,4 @@ defmodule PrefetchTest do
     assert [{_, "lost", {:release, _}}] = engine.reporter.waiting
     assert_receive {:done, {:report, "cancelled"}, _, _}
   end
-
-  test "prefetching turns off if a claim works only without it" do
-    Logs.subscribe()
-    assert counts(Prefetch.rejected(after_handler(10))) == [0, 0, 0, 0, 0, 0]
-    Logs.await("prefetching is off, because the cluster does not support it; upgrade all nodes")
-  end
 end

@@ -237,12 +237,10 @@ defmodule TransportTest do
     refute_received {:a, _}
   end
 
-  test "inserts are sent singly to a node that lacks the bulk route" do
-    client = client([fake_node(:a)])
-    {tasks, bulk} = coalesce(client)
-    respond(bulk, 405, %{type: "urn:kathikon:method"})
-    tasks = tasks ++ [accept_job(:a) && insert(client)] ++ for(_ <- 1..5, do: insert(client))
-    for _ <- 1..8, do: accept_job(:a)
+  test "inserts are sent singly if their shared request is rejected" do
+    {tasks, bulk} = coalesce(client([fake_node(:a)]))
+    respond(bulk, 400, %{type: "urn:kathikon:invalid"})
+    for _ <- tasks, do: accept_job(:a)
     assert Enum.all?(Task.await_many(tasks, :infinity), &match?({:ok, _}, &1))
   end
 end

@@ -38,7 +38,7 @@ defmodule Kathikon.Admin do
     queues = by_name(opts[:queues] || [], &queue_body/1)
     body = %{prefix: opts[:prefix], dry: opts[:dry_run], schedules: schedules, queues: queues}
 
-    with {:ok, found} <- Error.explain_old_node(Kathikon.request("POST", "/v1/declare", body, client: client)),
+    with {:ok, found} <- Kathikon.request("POST", "/v1/declare", body, client: client),
          do: {:ok, for(one <- found["changes"] || [], do: {@words[one["action"]], @words[one["kind"]], one["name"]})}
   end
 

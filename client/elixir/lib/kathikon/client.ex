@@ -95,7 +95,7 @@ defmodule Kathikon.Client do
     directory
   end
 
-  # The variable may be meant for other programs, because release 0.3.0 did not read it.
+  # The variable may be meant for other programs.
   defp environment_spool do
     spool!(variable(:spool))
   rescue

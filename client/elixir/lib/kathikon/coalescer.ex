@@ -5,7 +5,7 @@ defmodule Kathikon.Coalescer do
   # request with the other waiting jobs. Only equal clients share requests, so access tokens and
   # timeouts never mix.
   use GenServer
-  alias Kathikon.{Client, Error, Job, Nodes, Recorder, Transport}
+  alias Kathikon.{Client, Error, Job, Recorder, Transport}
 
   @requests_max 2
   @rows_max 256
@@ -13,8 +13,6 @@ defmodule Kathikon.Coalescer do
   # A job waits 1 ms for each request in flight, up to this time. So a stalled cluster gets new
   # connections ever more slowly.
   @wait_ms 50
-  # How long jobs are sent singly after a node has rejected the bulk route, which release 0.4 added.
-  @no_bulk_ms 60_000
 
   # The state of one client:
   #
@@ -37,7 +35,7 @@ defmodule Kathikon.Coalescer do
       Transport.call(client, "POST", "/v1/jobs", {"application/json", job}, options)
     end
 
-    if Recorder.current() || began < (Nodes.get({:no_bulk, client.nodes}) || began) do
+    if Recorder.current() do
       post.(false)
     else
       case GenServer.call(__MODULE__, {client, job}, :infinity) do
@@ -124,7 +122,6 @@ defmodule Kathikon.Coalescer do
         Stream.cycle([{:resend, maybe_done}])
 
       {{:error, %{status: status}}, maybe_done} when status in 400..499 ->
-        if status in [404, 405], do: Nodes.put({:no_bulk, client.nodes}, Transport.now() + @no_bulk_ms)
         Stream.cycle([{:resend, maybe_done}])
 
       _ ->

@@ -80,26 +80,8 @@ defmodule Kathikon.Enqueue do
 
   defp post(client, job, trace) do
     body = Map.merge(body(job, trace), Batch.membership(client, job.options[:batch]))
-    request = &Coalescer.enqueue(client, &1, Batch.lease_header(client))
-
-    with {:error, error} = rejection <- request.(JSON.encode!(body, "job")) do
-      case remedy(job, error) do
-        :omit_trace when trace != nil -> post(client, job, nil)
-        :legacy_json -> with {:error, %{reason: :invalid}} <- request.(JSON.encode_legacy!(body)), do: rejection
-        _ -> rejection
-      end
-    end
+    Coalescer.enqueue(client, JSON.encode!(body, "job"), Batch.lease_header(client))
   end
-
-  # Returns how to change a rejected job so that the cluster may accept it, or nil. Nodes before
-  # release 0.3 reject a trace context. A conflict can mean that release 0.3 of this package sent the
-  # same job, because the cluster compares payloads byte by byte.
-  defp remedy(_, %{reason: :invalid, message: "trace: " <> _}), do: :omit_trace
-
-  defp remedy(job, %{reason: :conflict, type: type}) when type != "duplicate",
-    do: if(JSON.encode!([job.args, job.meta]) != JSON.encode_legacy!([job.args, job.meta]), do: :legacy_json)
-
-  defp remedy(_, _), do: nil
 
   # ---- Bulk requests ----
 
@@ -112,12 +94,9 @@ defmodule Kathikon.Enqueue do
     for {_, same_cluster} <- Enum.group_by(pairs, &clients[kind.(&1)].nodes),
         [first | _] = same_client <- Enum.chunk_by(same_cluster, &%{clients[kind.(&1)] | bound: nil}),
         call = start_call(clients[kind.(first)]),
-        group <- Enum.chunk_by(same_client, &single?(elem(&1, 0), call.client)),
+        group <- Enum.chunk_by(same_client, &Batch.filled?(elem(&1, 0))),
         do: {group, call}
   end
-
-  # Before release 0.5, a bulk request cannot carry the lease token of a member that adds to its own batch.
-  defp single?(job, client), do: Batch.filled?(job) or Batch.membership(client, job.options[:batch]) != %{}
 
   defp insert_group({group, call}, summary) do
     {jobs, lines} = Enum.unzip(group)
@@ -125,9 +104,9 @@ defmodule Kathikon.Enqueue do
     options = [headers: Batch.lease_header(call.client)]
     request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
 
-    case single?(hd(jobs), call.client) || follow_spooled(jobs, summary, call, names) ||
+    case Batch.filled?(hd(jobs)) || follow_spooled(jobs, summary, call, names) ||
            Spool.request(call.client, jobs, names, request) do
-      true -> reduce_ok(jobs, summary, &count(insert(&1, call), &1, &2, jobs))
+      true -> {:ok, add_skipped(summary, jobs)}
       :spooled -> {:ok, add_spooled(summary, jobs)}
       {:ok, response} -> handle_response(response, jobs, summary, call, names)
       {:error, error} -> {:error, %{error | job: jobs}}
@@ -141,6 +120,11 @@ defmodule Kathikon.Enqueue do
 
   defp ordered?(jobs), do: Enum.any?(jobs, & &1.options[:group_ordered])
 
+  defp add_skipped(summary, jobs) do
+    Enum.each(jobs, &Batch.skip/1)
+    add(summary, :exists, length(jobs))
+  end
+
   defp add_spooled(summary, jobs) do
     summary = add(summary, :spooled, length(jobs))
     if ordered?(jobs), do: Map.put(summary, :has_spooled_ordered, true), else: summary
@@ -152,10 +136,7 @@ defmodule Kathikon.Enqueue do
     summary = Enum.reduce(response["ids"] || [], summary, &put_id(&2, job_of.(&1).id, &1["id"]))
     errors = for problem <- response["errors"], do: {job_of.(problem), Error.from_response(problem["status"], problem)}
     {full, others} = Enum.split_with(errors, &(elem(&1, 1).reason == :full))
-
-    handle_error = fn {job, error}, summary ->
-      count(if(remedy(job, error), do: insert(job, call), else: rejected(job, error)), job, summary, jobs)
-    end
+    handle_error = fn {job, error}, summary -> count(rejected(job, error), job, summary, jobs) end
 
     case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), names)) do
       nil -> reduce_ok(errors, summary, handle_error)
@@ -164,11 +145,9 @@ defmodule Kathikon.Enqueue do
     end
   end
 
-  # Adds the result for one job of a group to the summary.
+  # Adds the rejection of one job of a group to the summary.
   defp count({:ok, %{outcome: :duplicate, id: holder}}, job, summary, _),
     do: {:ok, put_in(summary.duplicates[job.id], holder)}
-
-  defp count({:ok, made}, job, summary, _), do: {:ok, summary |> add(made.outcome, 1) |> put_id(job.id, made.id)}
 
   defp count({:error, %{reason: reason} = error}, _, _, group) when reason in [:unavailable, :unknown],
     do: {:error, %{error | job: group}}

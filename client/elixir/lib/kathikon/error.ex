@@ -44,28 +44,11 @@ defmodule Kathikon.Error do
   def from_response(status, problem) do
     %__MODULE__{
       reason: @reasons[status] || if(status >= 500, do: :unavailable, else: :invalid),
-      message: with_advice(problem["detail"] || problem["title"] || "HTTP status #{status}"),
+      message: problem["detail"] || problem["title"] || "HTTP status #{status}",
       type: String.replace_prefix(problem["type"] || "", "urn:kathikon:", ""),
       status: status,
       field: problem["field"],
       holder: problem["holder"]
     }
   end
-
-  @doc false
-  # Explains the response of a node that lacks a route of release 0.5.
-  def explain_old_node({:error, %{reason: :not_found} = error}) do
-    message = "this call needs release 0.5 or later; upgrade all nodes"
-    {:error, %{error | reason: :invalid, type: "version", message: message}}
-  end
-
-  def explain_old_node(response), do: response
-
-  # A node before release 0.4 does not know the keys of groups and expiry.
-  defp with_advice(message),
-    do: if(message =~ ~r/\b(group|expires_)\w*: no such key/, do: upgrade_advice(message), else: message)
-
-  @doc false
-  @spec upgrade_advice(String.t()) :: String.t()
-  def upgrade_advice(message), do: "#{message}; upgrade all nodes and run `kathikon cluster upgrade`"
 end

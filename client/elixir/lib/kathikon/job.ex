@@ -183,7 +183,6 @@ defmodule Kathikon.Job do
 
   defp option({name, value}, job) when name in [:if_failed, :batch], do: send_with(job, name, value)
 
-  # Unset options are not sent, because nodes before release 0.4 reject their keys.
   defp option({name, nil}, job) when name in [:group, :group_limit, :group_rate, :expires_in, :expires_at], do: job
   defp option({:group_ordered, ordered}, job), do: if(ordered, do: send_with(job, :group_ordered, ordered), else: job)
   defp option({:group_limit, limit}, job), do: send_with(job, :group_limit, limit)

@@ -9,7 +9,7 @@ defmodule Kathikon.Jobs do
   action without a filter. Every function accepts the `:client` option, which defaults to the client of
   the `:worker` module.
   """
-  alias Kathikon.{Error, Job, Options, Results, Routing}
+  alias Kathikon.{Job, Options, Results, Routing}
 
   @typedoc "The numbers of jobs that were changed and could not be changed. `reason` explains the first failure."
   @type bulk_result() :: %{done: non_neg_integer(), refused: non_neg_integer(), reason: String.t() | nil}
@@ -19,8 +19,6 @@ defmodule Kathikon.Jobs do
   @final [:completed, :discarded, :cancelled]
   # The order in which jobs advance, so that a scan follows them.
   @states @waiting ++ [:executing | @final]
-  # Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
-  @cancel_order [:scheduled, :available, :retryable, :executing | @final]
   @nothing %{done: 0, refused: 0, reason: nil}
 
   @doc false
@@ -37,7 +35,7 @@ defmodule Kathikon.Jobs do
     client = Options.client!(opts, [:unique, :queue])
     query = [key: Options.text!(opts[:unique], :unique), queue: "#{opts[:queue]}"]
     response = Kathikon.request("GET", "/v1/unique", nil, client: client, query: query)
-    with {:ok, %{"job" => job}} <- Error.explain_old_node(response), do: {:ok, job && Job.from_response(job)}
+    with {:ok, %{"job" => job}} <- response, do: {:ok, job && Job.from_response(job)}
   end
 
   @doc """
@@ -104,42 +102,15 @@ defmodule Kathikon.Jobs do
 
     {where, states} = conditions(opts, default_states)
     post = &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client)
-    body = &Map.put(fields, :where, Map.put(where, &1, &2))
-    in_order = &send_each(for(state <- &1, state in states, do: body.(:state, state)), post, @nothing)
-
-    if is_map_key(fields, :dry) do
-      in_order.(@states)
-    else
-      first = body.(:states, states)
-      response = post.(first)
-
-      cond do
-        not rejects_states?(response) -> continue(response, [first], post, @nothing)
-        action == :cancel and :executing in states -> in_cancel_order(in_order)
-        true -> in_order.(@states)
-      end
-    end
+    selections = if is_map_key(fields, :dry), do: Enum.map(states, &%{state: &1}), else: [%{states: states}]
+    send_each(Enum.map(selections, &Map.put(fields, :where, Map.merge(where, &1))), post, @nothing)
   end
 
-  # Returns whether the cluster is below feature level 8, and so accepts only one state at a time.
-  defp rejects_states?({:error, %{reason: :invalid} = error}),
-    do: error.field == "states" or String.starts_with?(error.message, "states: no such key")
-
-  defp rejects_states?(_), do: false
-
-  # The repeats find the jobs that have moved to a state that was already scanned.
-  defp in_cancel_order(in_order) do
-    with {:ok, first} <- in_order.(@cancel_order),
-         {:ok, repeats} <- in_order.(@waiting),
-         do: {:ok, %{first | done: first.done + repeats.done}}
-  end
-
+  # Sends each body and its continuations, and adds the responses to the total.
   defp send_each([], _, total), do: {:ok, total}
-  defp send_each(bodies, post, total), do: continue(post.(hd(bodies)), bodies, post, total)
 
-  # Adds the first body's response to the total, and sends the remaining requests.
-  defp continue(response, [body | bodies], post, total) do
-    case response do
+  defp send_each([body | bodies], post, total) do
+    case post.(body) do
       {:ok, part} ->
         refused = total.refused + (part["refused"] || 0)
         reason = if refused > 0, do: total.reason || part["detail"]

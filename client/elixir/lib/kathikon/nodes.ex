@@ -13,7 +13,6 @@ defmodule Kathikon.Nodes do
   # - {:probe, node}: present while a health check of the node is in flight
   # - {:survey, nodes}: the monotonic time in ms at which to look for a nearer node, and the interval
   # - {:streak, nodes}: the current node, and the survey intervals since it changed or a node failed a survey
-  # - {:no_bulk, nodes}: the monotonic time in ms until which enqueues are not coalesced
   # - {:process}: the random id that all sessions of this VM send
 
   # Creates the table, which lives as long as the calling process.

@@ -4,8 +4,6 @@ defmodule Kathikon.Prefetch do
   # started. The number grows while the queues have a backlog and the handlers are fast. A worker
   # claims only if a slot is free, so the buffer holds the jobs of one claim at most. The node's limit
   # on a claim's size therefore also limits the buffer's memory.
-  require Logger
-  alias Kathikon.Error
   import Kathikon.Transport, only: [now: 0]
 
   # A worker prefetches at most the jobs that its handlers finish in this time.
@@ -15,8 +13,7 @@ defmodule Kathikon.Prefetch do
 
   # - count: the number of extra jobs for the next claim
   # - mean_us: the moving average of the handlers' run time, or nil if it is unknown
-  # - rejected: the cluster rejected the pending claim while it asked for extra jobs
-  defstruct [:limit, :concurrency, :mean_us, :release_at, count: 0, rejected: false, tokens: []]
+  defstruct [:limit, :concurrency, :mean_us, :release_at, count: 0, tokens: []]
   @type t() :: %__MODULE__{}
 
   @spec new(non_neg_integer(), non_neg_integer()) :: t()
@@ -27,11 +24,6 @@ defmodule Kathikon.Prefetch do
   def handler_took(%{mean_us: nil} = p, us), do: %{p | mean_us: us}
   def handler_took(p, us), do: %{p | mean_us: p.mean_us + (us - p.mean_us) / 8}
 
-  # Records that the cluster rejected a claim. If the claim succeeds without extra jobs, prefetching
-  # was the cause.
-  @spec rejected(t()) :: t()
-  def rejected(p), do: %{p | count: 0, rejected: true}
-
   # Buffers a claim's extra jobs. `full` is true if the claim returned all the jobs that it asked for.
   # The caller receives :step when the jobs have waited too long.
   @spec claimed(t(), [String.t()], boolean()) :: t()
@@ -40,11 +32,6 @@ defmodule Kathikon.Prefetch do
   def claimed(p, tokens, full) do
     Process.send_after(self(), :step, @wait_ms)
     resize(%{p | tokens: p.tokens ++ tokens, release_at: now() + @wait_ms - 1}, full, 2 * p.count + 1)
-  end
-
-  defp resize(%{rejected: true} = p, _, _) do
-    Logger.warning(Error.upgrade_advice("kathikon: prefetching is off, because the cluster does not support it"))
-    %{p | limit: 0, rejected: false}
   end
 
   defp resize(p, true, grown) when p.mean_us != nil,

@@ -3,8 +3,7 @@ defmodule Kathikon.Routing do
   # Chooses a job's cluster. A worker module with the :client option is bound to that client's cluster.
   alias Kathikon.{Client, HTTP, Job, Nodes, Options}
 
-  # Returns the client that a task names, or nil. An invalid option only warns, because the workers of
-  # release 0.3.0 ignored it.
+  # Returns the client that a task names, or nil. An invalid option only warns.
   @spec of_task(term()) :: Client.t() | nil
   def of_task(worker), do: with({:error, why} <- resolve(worker), do: Options.warn("ignoring " <> why))
 

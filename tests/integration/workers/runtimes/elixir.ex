@@ -3,7 +3,7 @@ limits = %{hang: 1, "doomed-late": 1, "late-limited": 1, limited: String.to_inte
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
-           retry-past retry-far not-json large too-large fill grow fan-out checkpoint progress steps caused
+           retry-past retry-far not-json large too-large fill grow grow-many fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
            step-loop step-handled step-wrapped refund again late-limited child-error late replace)a
 
@@ -60,6 +60,11 @@ defmodule Handlers do
   @century 100 * 365 * 24 * 3600
 
   def perform(:grow, job), do: with({:ok, _} <- add_member(Kathikon.batch_of(job)), do: :ok)
+
+  def perform(:"grow-many", job) do
+    options = [queue: System.fetch_env!("QUEUE") <> "-2", batch: Kathikon.batch_of(job)]
+    Kathikon.insert_all(for _ <- 1..2000, do: Kathikon.Job.build(:ok, %{}, options))
+  end
 
   def perform(:fill, job) do
     fill = fn batch ->
