@@ -76,6 +76,11 @@ defmodule WorkTest do
 
   defp around(%{tags: ["wrap"]}, perform), do: with({:ok, result} <- perform.(), do: {:ok, [result]})
   defp around(%{tags: ["exit"]}, _), do: exit(:in_hook)
+
+  defp around(%{tags: ["commit"]}, perform) do
+    with {:ok, test} <- perform.(), do: send(test, :committed) && :ok
+  end
+
   defp around(_, perform), do: perform.()
 
   defp ask(options \\ [], function) do
@@ -301,6 +306,23 @@ defmodule WorkTest do
     assert :ok = Kathikon.cancel(job)
     assert_receive {:shutdown, :cancelled}
     assert %{attempts: 0} = state(job, :cancelled)
+  end
+
+  test "a hook cannot commit after the lease is lost, even if the handler succeeds" do
+    test = self()
+
+    job =
+      ask([lease: 2 * @factor, tags: ["commit"]], fn job ->
+        Process.flag(:trap_exit, true)
+        send(test, {:trapping, self(), job.lease.token})
+        receive do: ({:EXIT, _, {:shutdown, :lost}} -> {:ok, test})
+      end)
+
+    assert_receive {:trapping, handler, token}
+    monitor = Process.monitor(handler)
+    {:ok, _} = Kathikon.request("POST", "/v1/jobs/#{job.id}/fail", %{token: token, permanent: true})
+    assert_receive {:DOWN, ^monitor, _, _, _}
+    refute_received :committed
   end
 
   test "a job sees the results of those before it" do

@@ -1,4 +1,5 @@
 """Tests the parts of the management calls that the conformance rows cannot express."""
+import asyncio
 import unittest
 from datetime import timedelta
 from unittest import mock
@@ -16,6 +17,11 @@ class ManagementTest(unittest.TestCase):
             self.assertRaisesRegex(TypeError, "lease_ms is not a queue setting", Client().declare, queues={"mail": {"lease_ms": 5000}})
         self.assertEqual([path for _, path, _ in jobs.calls], ["/v1/declare", "/v1/jobs/retry"])
         self.assertEqual(jobs.calls[0][2]["queues"], {"mail": {"lease_ms": 60000}})
+
+    def test_an_async_bulk_enqueue_is_recorded(self):
+        with recorded() as jobs:
+            asyncio.run(Client().enqueue_many_async([NewJob("report", {})]))
+        self.assertEqual(len(jobs), 1)
 
     def test_a_selection_is_true_if_any_page_has_a_job(self):
         for last in ([], [{"id": "7"}]):

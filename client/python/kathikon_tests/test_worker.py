@@ -1,4 +1,5 @@
 """Tests producers and workers against a real node."""
+import asyncio
 import os
 import signal
 import subprocess
@@ -55,6 +56,18 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(self.client.enqueue(self.job(key="order-1")).id, keyed.id)
         with self.assertRaises(Conflict):
             self.client.enqueue(self.job(key="order-1", priority=1))
+
+    def test_async_calls_enqueue_cancel_and_read_jobs(self):
+        async def calls(first):
+            job = await self.client.enqueue_async(first)
+            self.assertEqual(job.to_dict(), {"id": first.id, "state": "available", "outcome": job.outcome})
+            made = await self.client.enqueue_many_async([first, self.job()])
+            self.assertEqual((made.new, made.exists), (1, 1))
+            await self.client.cancel_async(job.id)
+            self.assertEqual((await self.client.get_async(job.id))["state"], "cancelled")
+            self.assertEqual((await self.client.request_async("GET", "/v1/queues/rest"))["name"], "rest")
+
+        asyncio.run(calls(self.job()))
 
     def test_a_duplicate_is_the_job_that_has_the_text(self):
         first = self.client.enqueue(self.job(unique="report"))

@@ -59,6 +59,12 @@ KATHIKON_URL=http://${node_http[node]} on_terminal whoami
 contains screen KATHIKON_URL && fail 'the CLI warns although KATHIKON_NODES is set'
 passed 'a terminal gets notices about a new queue and about the default node'
 
+on_terminal 'jobs --queue steps'
+matches -E '^ID +TASK .*ENQUEUED .*ARGS' <screen || fail "the headings on a terminal: $(cat screen)"
+run 0 jobs --queue steps
+matches -E '^ID +WORKER +PRIORITY +ATTEMPTS +INSERTED' <out || fail "the headings in a pipe: $(cat out)"
+passed 'a list of jobs has headings for people on a terminal, and stable ones in a pipe'
+
 on_terminal 'queues set defaults --keep-cancelled 5'
 for text in 'rate            unlimited (default)' 'max attempts    20 (default)' 'backoff base    5000 ms (default)' \
   '604800000 ms (default), 5 jobs' 'SQS visibility  30 s (default)'; do

@@ -1,4 +1,6 @@
 """Tests filters with `states`, and the scripts that filters without `states` must keep serving."""
+from uuid import uuid4
+
 from api import FOREVER_MS, HOUR_MS, ApiTest, get, post, store
 
 WAITING = ["scheduled", "available", "retryable"]
@@ -140,6 +142,21 @@ class StatesTest(ApiTest):
                     self.good(post(f"/v1/jobs/{earlier}/cancel"))  # The time of this last write becomes the cutoff.
                     self.assertEqual(self.delete(**states, **batch), (3, 0))
                     self.assertEqual([get(f"/v1/jobs/{job}").status for job in (*jobs, earlier)], [404, 404, 404, 200])
+
+    def test_a_delete_takes_a_chain_that_is_longer_than_a_page(self):
+        ids = [uuid4().hex for _ in range(1100)]
+        links = [{"id": job, "after": [earlier]} for earlier, job in zip(ids, ids[1:])]
+        self.good(post("/v1/jobs/enqueue", {"jobs": [{"worker": "w", "queue": self.queue, **job} for job in [{"id": ids[0]}, *links[:999]]]}))
+        self.good(post("/v1/jobs/enqueue", {"jobs": [{"worker": "w", "queue": self.queue, **job} for job in links[999:]]}))
+        self.assertEqual(self.delete(states=["scheduled", "available"]), (1100, 0))
+        self.assertEqual(get(f"/v1/jobs/search?queue={self.queue}").json["jobs"], [])
+
+    def test_a_cancel_of_the_members_of_a_batch_spares_its_callback_job(self):
+        batch = post("/v1/batches", {"job": {"worker": "report", "queue": self.queue}}).json
+        self.make(batch=batch["id"])
+        self.good(post(f"/v1/batches/{batch['id']}/close"))
+        self.assertEqual(self.finish("cancel", self.start("cancel", [*WAITING, "executing"])), (1, 0))
+        self.assertEqual(self.show(batch["job_id"])["state"], "available")
 
     def test_a_delete_judges_a_dependent_by_its_time_before_the_delete(self):
         for states in {"state": "scheduled"}, {"states": ["scheduled"]}, {"states": ["scheduled", "cancelled"]}:

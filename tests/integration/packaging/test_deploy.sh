@@ -144,6 +144,7 @@ for compiler in 'cc -xc -std=c11' 'c++ -xc++ -std=c++11'; do
 done
 [ -z "$(nm -g --defined-only "$to/lib/libkathikon.a" 2>/dev/null | awk 'NF == 3 && $3 !~ /^kth_/ { print $3 }')" ] ||
   fail 'the library shows names that are not its face'
+readelf -d "$to/lib/libkathikon.so.1" | matches NODELETE || fail 'dlclose() would unmap the library while a DNS lookup runs in it'
 passed 'make install is complete: programs, manual pages, and a library that C and C++ can use'
 
 expect_text "$to/lib/systemd/system/kathikond.service" 'ExecStart=/opt/kathikon/bin/kathikond '
