@@ -4,7 +4,7 @@
 # Every test has a name, and its output is kept in build/<variant>/logs: in NAME.log, NAME.failed or NAME.skipped.
 # NAME.log is also the test's target and its stamp, so a test that passed runs again only if something that it reads has changed.
 
-GOALS := test check unit integration lint sim asan tsan valgrind repetitions all-releases
+GOALS := test check unit integration lint sim asan tsan valgrind repetitions
 # Tests spend most of their time waiting, so several jobs per core keep the cores busy. Compilers, linters and the simulator run at a
 # lower priority, so that they do not delay the tests that have leases and election timeouts.
 JOBS_PER_CORE ?= 3
@@ -105,7 +105,7 @@ $(call passed,plants): tests/sim/planted.sh tests/sim/plants.txt $(SIM_MAIN) $(B
 # ---- Integration tests ----
 
 # A test script's name is its path, and PATH@ARGUMENT runs the script with that argument. `scripts` finds the tests with the given
-# short names, such as upgrade@0.5.0. An unknown name is an error, so that no test is skipped unnoticed.
+# short names, such as golden@newest. An unknown name is an error, so that no test is skipped unnoticed.
 script_of   = $(firstword $(subst @, ,$(1)))
 argument_of = $(word 2,$(subst @, ,$(1)))
 scripts = $(if $(wildcard tests/integration),$(foreach s,$(1),$(or $(wildcard tests/integration/*/test_$(call script_of,$s).sh), \
@@ -119,34 +119,29 @@ LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks client_python clie
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   lagging_nodes push static_names notify migrating development applications django zsh)
-SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade behavior compatibility package_compatibility released_rows \
-  released_runbooks spool_releases intervals monitor operate overload_order bulk_upgrade golden), \
+SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade released_rows released_runbooks spool_releases golden), \
   $(sort $(wildcard tests/integration/*/test_*.sh))) \
   $(call scripts,golden@newest golden@older)
 
-# Earlier releases are built from git, so their tests are skipped in a source archive.
+# The previous release is built from git, so its tests are skipped in a source archive.
 PACKAGES := python javascript ruby go elixir
-SUBJECTS := self $(patsubst tests/releases/behavior/%/run,%,$(wildcard tests/releases/behavior/*/run))
-RELEASES := $(if $(wildcard .git),$(shell tests/releases/build --list | tail -n 1 | cut -d " " -f 1))
-RELEASED := $(RELEASES:%=$(BUILD)/releases/%.built)
-$(RELEASED): $(BUILD)/releases/%.built: tests/releases/build deploy/libraft
+RUNTIMES := $(PACKAGES) work libkathikon
+RELEASED := $(if $(wildcard .git),$(BUILD)/releases/built)
+$(BUILD)/releases/built: tests/releases/build deploy/libraft
 	@mkdir -p $(@D)
-	$(say) MAKE "release $*"
-	@$(NICE) $< '$(BUILD)' $* > $@
-ifeq ($(RELEASES),)
+	$(say) MAKE "the previous release"
+	@$(NICE) $< '$(BUILD)' > $@
+ifeq ($(RELEASED),)
   LONG_SCRIPTS := $(filter-out $(call scripts,client_packages dist),$(LONG_SCRIPTS))
   NO_RELEASES  := releases
 else
-  LAST_UPGRADE  := $(call scripts,upgrade@$(lastword $(RELEASES)))
-  COMPATIBILITY := $(LAST_UPGRADE) $(call scripts,upgrade@$(firstword $(RELEASES)) $(SUBJECTS:%=behavior@%) \
-    $(RELEASES:%=compatibility@%) $(PACKAGES:%=package_compatibility@%) released_rows@quick spool_releases intervals monitor \
-    operate overload_order bulk_upgrade)
+  UPGRADE       := $(call scripts,upgrade)
+  COMPATIBILITY := $(UPGRADE) $(call scripts,released_rows@quick spool_releases)
+  RELEASED_ROWS := $(RUNTIMES:%=released_rows/%)
 endif
 $(call passed,releases):
-	@$(TEST) $@ echo 'MISSING: the tests of earlier releases and of the release files need a git clone'
-REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20 $(RELEASES:%=upgrade@%))
-ALL_RELEASES := $(call scripts,behavior@--all package_compatibility@--all \
-  released_runbooks)
+	@$(TEST) $@ echo 'MISSING: the tests of the previous release and of the release files need a git clone'
+REPETITIONS := $(call scripts,workers relay_killed@100000 spool_killed@20)
 
 SCRIPTS := $(LONG_SCRIPTS) $(COMPATIBILITY) $(SHORT_SCRIPTS)
 # A script reruns when any file that it mentions by path changes.
@@ -157,12 +152,18 @@ define script_rule
 $(call passed,$(1)): $(2) $(PROGRAMS) $(call texts,tests/integration/shell tests/integration/http $(call paths_in,$(2)))
 	@$$(TEST) $$@ $(2) $(call argument_of,$(1))
 endef
-$(foreach s,$(sort $(SCRIPTS) $(REPETITIONS) $(ALL_RELEASES)),$(eval $(call script_rule,$s,$(call script_of,$s))))
+$(foreach s,$(sort $(SCRIPTS) $(REPETITIONS)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
-# The conformance rows of one runtime.
-ROW_TESTS := $(addprefix rows/,$(PACKAGES) work libkathikon)
-$(call passed,$(ROW_TESTS)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
+# The conformance rows of one runtime: at the newest feature level, at the held level of the previous release, and with that release's
+# rows and clients.
+HELD_LEVEL := 9
+ROW_TESTS  := $(RUNTIMES:%=rows/%) $(RUNTIMES:%=held_rows/%) $(RELEASED_ROWS)
+$(call passed,$(RUNTIMES:%=rows/%)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
 	@$(TEST) $@ tests/integration/workers/test_workers.sh --runtime $*
+$(call passed,$(RUNTIMES:%=held_rows/%)): $(B)/logs/held_rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
+	@$(TEST) $@ tests/integration/workers/test_workers.sh --level $(HELD_LEVEL) --runtime $*
+$(call passed,$(RUNTIMES:%=released_rows/%)): $(B)/logs/released_rows/%.log: $(PROGRAMS) tests/releases/build
+	@$(TEST) $@ tests/integration/compat/test_released_rows.sh released --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
 	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
 # The test new_machine is about installing packages, so it builds without optimization. The product's sources matter to this test only
@@ -183,10 +184,9 @@ $(call passed,deb): $(PROGRAMS) $(LIBKATHIKON)
 INSTALLED := $(PAGES) $(if $(filter release,$(VARIANT)),$(B)/$(LIBREAL))
 $(call passed,$(INTEGRATION)): $(PROGRAMS) $(call texts,deploy/tls)
 $(call passed,$(filter-out $(FIRST_SCRIPTS),$(SCRIPTS))): $(EXAMPLES)
-$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES) $(ROW_TESTS) web_apps deb): $(INSTALLED) \
+$(call passed,$(LONG_SCRIPTS) $(COMPATIBILITY) $(REPETITIONS) $(ROW_TESTS) web_apps deb): $(INSTALLED) \
   $(call texts,README.md client deploy docs node tests/integration)
-$(call passed,$(COMPATIBILITY) $(REPETITIONS) $(ALL_RELEASES)): CHANGELOG.md \
-  $(call texts,tests/releases) $(wildcard tests/releases/*.[ch] tests/releases/*/*/*.c)
+$(call passed,$(COMPATIBILITY)): $(call texts,tests/releases) $(wildcard tests/releases/*.[ch])
 $(call passed,$(wildcard tests/integration/checks/test_*)): $(wildcard Makefile .ci/run tests/*.* tests/integration/checks/* \
   tests/support/skips .github/workflows/*)
 $(B)/logs/tests/integration/packaging/test_readme.sh.log: $(call texts,client/python)
@@ -198,19 +198,21 @@ $(B)/logs/tests/integration/sqs/test_sqs_api.sh.log: $(call texts,tests/integrat
 $(B)/logs/tests/integration/sqs/test_sqs_delivery.sh.log: $(call texts,tests/integration/sqs) docs/runbooks/expired-messages.md
 $(B)/logs/tests/integration/sandbox/test_sandbox_faults.sh.log: $(call texts,client tests/integration/harness)
 $(B)/logs/tests/integration/docs/test_reference.sh.log: $(call texts,docs)
-$(call passed,tests/integration/docs/test_changelog.sh): CHANGELOG.md docs/runbooks/older-releases.md tests/releases/build
+$(call passed,tests/integration/docs/test_changelog.sh): CHANGELOG.md tests/releases/build
 $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(call passed,tests/integration/security/test_lagging_nodes.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
-$(call passed,tests/integration/compat/test_overload_order.sh): $(B)/tests/chaos/shim.so
+$(call passed,tests/integration/security/test_operate.sh): $(call texts,tests/integration/security/operate)
 $(call passed,tests/integration/relay/test_relay_timeout.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := $(if $(filter release,$(VARIANT)),5,2)
 
 ifeq ($(VARIANT),release)
-  # Each runtime's rows start two dozen workers at once, so other tests come between them.
-  NODE_TESTS := rows/elixir $(wordlist 1,4,$(SCRIPTS)) rows/go $(wordlist 5,12,$(SCRIPTS)) rows/python $(wordlist 13,25,$(SCRIPTS)) \
-    rows/work $(LONG_SCRIPTS) rows/ruby $(COMPATIBILITY) rows/javascript $(SHORT_SCRIPTS) rows/libkathikon $(INTEGRATION) web_apps
+  # Each test of rows starts two dozen workers at once, so other tests come between them. `spread` puts $(3) tests of the list $(2)
+  # after each test of the list $(1).
+  rest       = $(wordlist 2,$(words $(1)),$(1))
+  spread     = $(if $(1),$(firstword $(1)) $(wordlist 1,$(3),$(2)) $(call spread,$(call rest,$(1)),$(filter-out $(wordlist 1,$(3),$(2)),$(2)),$(3)),$(2))
+  NODE_TESTS := $(call spread,rows/elixir $(filter-out rows/elixir,$(ROW_TESTS)),$(SCRIPTS) $(INTEGRATION) web_apps,6)
 else # Sanitizers cannot check what most long tests cover.
-  NODE_TESTS := rows/work rows/libkathikon $(call scripts,client_go client_ruby relay) $(LAST_UPGRADE) $(INTEGRATION) \
+  NODE_TESTS := rows/work rows/libkathikon $(call scripts,client_go client_ruby relay) $(UPGRADE) $(INTEGRATION) \
     $(filter-out %/test_readme.sh %/test_worker_services.sh tests/integration/checks/%,$(SHORT_SCRIPTS))
 endif
 NODE_TEST_PROGRAMS := $(PROGRAMS) $(INTEGRATION) $(EXAMPLES) $(INSTALLED)
@@ -273,7 +275,7 @@ $(call passed,same): tests/sim/same.sh $(BUILD)/release/tests/sim/sim_main $(SIM
 # That test and the upgrade also need parts of the release build.
 ifneq ($(VARIANT),release)
   FROM_RELEASE := $(addprefix $(BUILD)/release/,tests/sim/sim_main $(LIBREAL))
-  $(call passed,$(LAST_UPGRADE)): $(FROM_RELEASE)
+  $(call passed,$(UPGRADE)): $(FROM_RELEASE)
   $(FROM_RELEASE) &: FORCE | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) -s VARIANT=release $(FROM_RELEASE)
 endif

@@ -5,8 +5,7 @@ check-slow:
 
 # ---- Repetitions of the tests in check.mk ----
 
-ready-repetitions ready-all-releases: $(NODE_TEST_PROGRAMS) $(RELEASED)
-run-all-releases: $(call passed,$(ALL_RELEASES))
+ready-repetitions: $(NODE_TEST_PROGRAMS)
 # One script runs the rows of all runtimes, because it limits how many workers run at once.
 run-repetitions: $(call passed,$(REPETITIONS) $(SANITIZED) failover-20)
 $(call passed,failover-20): $(B)/tests/integration/cluster/test_failover $(PROGRAMS)

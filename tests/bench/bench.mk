@@ -40,11 +40,11 @@ capacity: $(PROGRAMS) $(if $(filter large,$(SIZE)),,$(BENCH))
 	@tests/bench/report.py $(BENCH_TO)/$(basename $(CAPACITY)).jsonl
 bench-actions: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/bulk_actions.sh
-	@$(TEST_ENV) tests/bench/bulk_cancel.py "$$(tests/bench/build_release.sh 0.7.0)/kathikond"
+	@$(TEST_ENV) tests/bench/bulk_cancel.py "$$(tests/bench/build_release.sh)/kathikond"
 bench-dashboard: $(PROGRAMS)
 	@$(TEST_ENV) tests/bench/dashboard.py
 bench-start: $(PROGRAMS)
-	@tests/bench/start.py "$$(tests/bench/build_release.sh 0.4.0)/kathikond" $(B)/kathikond
+	@tests/bench/start.py "$$(tests/bench/build_release.sh)/kathikond" $(B)/kathikond
 bench-holes: $(PROGRAMS) $(BENCH)
 	@$(TEST_ENV) tests/bench/holes.sh
 

@@ -2,11 +2,11 @@
 # Builds the node of an earlier release with optimization, and prints the directory that contains it. The programs from
 # tests/releases/build are not optimized, so they would flatter every comparison.
 #
-#   tests/bench/build_release.sh VERSION
+#   tests/bench/build_release.sh [VERSION]      0.5.0 or later; the default is the previous release
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-commit=$(tests/releases/build --list | awk -v version="${1:-}" '$1 == version { print $2 }')
+commit=$(tests/releases/build --list | awk -v version="${1:-}" 'version == "" || $1 == version { print $2 }' | tail -n 1)
 if [ -z "$commit" ]; then
   echo "There is no release '${1:-}'; tests/releases/build --list prints the releases." >&2
   exit 2

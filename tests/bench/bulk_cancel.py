@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Compares the time and the node's peak memory for cancelling a whole queue over HTTP, as a package does, with those of release 0.7.0.
+"""Compares the time and the node's peak memory for cancelling a whole queue over HTTP, as a package does, with those of another node.
 
 Usage: tests/bench/bulk_cancel.py OLD_KATHIKOND [JOBS [ROUNDS]]
 
@@ -37,22 +37,22 @@ def cancel(node, where, resends):
 def measure(program, options, where):
     """Returns the seconds that the cancel took, and the node's peak memory."""
     lines = "".join(json.dumps({"worker": "w", "args": f"tenant-{tenant}", **options}) + "\n" for tenant in range(10)) * 1000
-    filters = [{}] if "state" in where else [{"state": state} for state in STATES] if program == OLD else [{"states": STATES}]
+    states = {} if "state" in where else {"states": STATES}
     with Cluster(1, program=program) as [node]:
         for _ in range(JOBS // 10000):
             assert node.request("POST", "/v1/jobs", lines, {"Content-Type": "application/x-ndjson"})[0] == 200
         began = time.monotonic()
-        done = sum(cancel(node, {"queue": "default", **where, **states}, "state" in where) for states in filters)
+        done = cancel(node, {"queue": "default", **where, **states}, "state" in where)
         seconds = time.monotonic() - began
         assert done == JOBS // (10 if "text" in where else 1), f"{done} jobs were cancelled"
         return seconds, int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.process.pid}/status").read_text())[1])
 
 
-print(f"\n| {JOBS:,} jobs | Time, relative to 0.7.0 | Peak memory, relative to 0.7.0 |\n|---|---|---|")
+print(f"\n| {JOBS:,} jobs | Time, relative to the old node | Peak memory, relative to the old node |\n|---|---|---|")
 times = {}
 for name, row in ROWS.items():
     pairs = [(measure(OLD, *row), measure(BUILD / "kathikond", *row)) for _ in range(ROUNDS)]
     times[name], memory = (statistics.median(new[column] / old[column] for old, new in pairs) for column in (0, 1))
     print(f"| {name} | {times[name]:.2f} | {memory:.2f} |", flush=True)
 if times["Available"] > AVAILABLE_RATIO_MAX:
-    sys.exit(f"Cancelling the available jobs takes over {AVAILABLE_RATIO_MAX} times as long as with 0.7.0.")
+    sys.exit(f"Cancelling the available jobs takes over {AVAILABLE_RATIO_MAX} times as long as with the old node.")

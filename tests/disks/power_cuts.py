@@ -103,8 +103,8 @@ class Trial:
         self.random, self.cuts = random.Random(seed), 0
         program = BUILD / "kathikond"
         if scenario.release:
-            release = subprocess.check_output([ROOT / "tests/releases/build", BUILD.parent, scenario.release], text=True)
-            program = Path(release.strip()) / "sbin/kathikond"
+            release = subprocess.check_output([ROOT / "tests/bench/build_release.sh", scenario.release], text=True)
+            program = Path(release.strip()) / "kathikond"
         self.nodes = Cluster(scenario.nodes, directory, program=program, segment_size="8M", snapshot_min="1M", log_keep=0,
                              election_timeout=ELECTION_MS)
         self.disks = [directory / f"disk-{node.id}" for node in self.nodes]

@@ -260,7 +260,7 @@ quietly kubectl delete pvc data-kathikon-2 --wait=false
 quietly kubectl delete pod kathikon-2
 quietly kubectl exec kathikon-0 -- kathikon --timeout 10m cluster replace 3 kathikon-2.kathikon.jobs.svc:7700
 expect_cluster 3
-passed 'the commands of release 0.4.0 replace a volume even though the pod rebuilds itself'
+passed 'cluster replace works even though the pod rebuilds itself'
 
 echo garbage >"$(volume_of kathikon-1)/node/identity"
 quietly kubectl delete pod kathikon-1

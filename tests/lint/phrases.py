@@ -13,7 +13,7 @@ C_COMMENT = re.compile(rf'(/\*.*?\*/|(?:(?<!\S)//[^\n]*\s*)+)|{STRING}', re.S)
 HASH_COMMENT = re.compile(rf'(""".*?"""|(?:(?<!\S)#[ \n][^\n]*\s*)+)|{STRING}', re.S)
 PAGE = re.compile(r'^```.*?^```|((?:(?!^```)[^\n]*\n)+)', re.S | re.M)
 NOT_PROSE = re.compile(r'`[^`\n]*`|\]\([^)]*\)|^[ \t]*(\*|#|//)|[@$-]\w+', re.M)
-FIXTURES = ('tests/golden/', 'tests/fuzz/corpus/', 'tests/releases/programs/', 'tests/lint/phrases.txt')
+FIXTURES = ('tests/golden/', 'tests/fuzz/corpus/', 'tests/lint/phrases.txt')
 
 
 def prose_pattern(path: str) -> re.Pattern[str]:

@@ -4,14 +4,11 @@
 # No client stops between the steps of a batch's cancel or of an unblocking, so those commands are sent in the client protocol.
 # shellcheck shell=bash disable=SC2154 # tests/releases/golden sets the variables
 
-# sends FUNCTION NAME...: sends the command that this function of behavior/node/protocol.py returns for the ids of the names.
+# sends FUNCTION NAME...: sends the command that this function of send_command.py returns for the ids of the names.
 sends() {
   local name ids=()
   for name in "${@:2}"; do ids+=("$(hex "$name" 32)"); done
-  KTH_TIME_FACTOR=$factor PYTHONPATH=$root/tests/releases/behavior/node:$root/tests/integration/harness /usr/bin/python3 -B -c '
-import protocol, sys
-port, function, *ids = sys.argv[1:]
-protocol.send_to(int(port), [[getattr(protocol, function)(*ids)]])' "${KATHIKON_NODES##*:}" "$1" "${ids[@]}" || fail "cannot send $1"
+  unless_hung /usr/bin/python3 -B "$root/tests/releases/send_command.py" "${KATHIKON_NODES##*:}" "$1" "${ids[@]}" || fail "cannot send $1"
 }
 
 # batch_of_three NAME: opens a batch whose members wait in the queue NAME.

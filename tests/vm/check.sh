@@ -38,14 +38,13 @@ add_kubernetes() { # DIRECTORY
 
 # Creates the guest's system disk, and the disk with the step's files that the guest mounts at /mnt.
 create_disks() { # STEP
-  local files=$scratch/files version commit released
+  local files=$scratch/files released
   mkdir -p "$files/build"
   cp -r tests/vm docs deploy compose.yaml client/python "$files"
   cp -r "$build/deb" "$files/build"
   case $1 in
   upgrade)
-    read -r version commit < <(tests/releases/build --earlier | tail -n 1)
-    released=$(tests/releases/deb "$version" "$commit")
+    released=$(tests/releases/deb)
     cp -r "$released" "$files/released"
     ;;
   static) cp "$build"/static/dist/kathikon-*-linux-x86_64.tar.gz "$files" ;;

@@ -32,7 +32,6 @@ def earlier_tree(revision):
     shutil.rmtree(tree, ignore_errors=True)
     shutil.copytree(ROOT / DRIVERS, tree / DRIVERS)
     output_of("tar", "-x", "-C", tree, input=archive)
-    shutil.copy(ROOT / "client/go/go.mod", tree / "client/go")  # Release 0.3.0 has another module path.
     return tree
 
 

@@ -43,17 +43,17 @@ succeeds "${object[@]}"
 fails "${object[@]}" DEVELOPER=1
 passed 'an object from a plain make does not hide its warning from the checks'
 
-# Commits a release that installs a file with this text, and lists it as version 1.
+# Commits a release that installs a file with this text, and selects it as version 1.
 release() {
   write Makefile "install: ; echo build >>\"\$\$RAN\" && mkdir \$(DESTDIR) && echo $1 >\$(DESTDIR)/program"
   commit
   take tests/releases/build
-  sed -i "s/^releases='/&1 $(git rev-parse HEAD)\n/" tests/releases/build
+  sed -i "s/^read -r version commit .*/version=1 commit=$(git rev-parse HEAD)/" tests/releases/build
 }
 # installs TEXT RAN: a new build directory gets the release with this text.
 installs() {
   rm -rf build
-  succeeds tests/releases/build build 1
+  succeeds tests/releases/build
   expect_text build/releases/1/program "$1"
   expect_ran "$2"
 }

@@ -45,7 +45,6 @@ run_tests() (
   "tests/integration/clients/test_client_$1.sh" | sed -u 's/^MISSING: Rails /SKIPPED: Rails /' || status=1
   tests/integration/workers/test_workers.sh --runtime "$1" || status=1
   [ "$1" != python ] || tests/integration/clients/test_client_python.sh django_tasks || status=1
-  [ "$1" != python ] || tests/integration/compat/test_behavior.sh python/django_tasks || status=1
   [ "$1" = javascript ] || return $status
   tests/integration/clients/javascript/toolchains.sh || status=1
   tests/integration/clients/javascript/nestjs.sh || status=1

@@ -1,41 +1,46 @@
 #!/usr/bin/env bash
-# Runs the conformance suite of each release against today's packages and node.
+# Runs the conformance suite of the previous release against today's node. The further arguments are those of that release's rig.py.
 #
-#   tests/integration/compat/test_released_rows.sh [VERSION [ARGUMENT...]]   the arguments are those of that release's rig.py
-#   tests/integration/compat/test_released_rows.sh quick                     the first rows of the newest release, for Python
+#   tests/integration/compat/test_released_rows.sh released [ARGUMENT...]   with the release's packages, library and CLI
+#   tests/integration/compat/test_released_rows.sh current [ARGUMENT...]    with today's, as after an application has upgraded them
+#   tests/integration/compat/test_released_rows.sh quick                    the first rows of `current`, for Python
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+# shellcheck source=tests/integration/shell/release.sh
+. "$root/tests/integration/shell/release.sh"
 speed_up_runtimes
+release_find
 cd "$root" || exit 1
-suite=tests/integration/workers
+tree=$scratch/tree
+suite=$tree/tests/integration/workers
+mkdir "$tree"
+release_extract "$tree" tests
 
-# rows_pass VERSION [ARGUMENT...]
-rows_pass() {
-  local tree=$scratch/$1 commit options=()
-  commit=$(tests/releases/build --list | awk -v version="$1" '$1 == version { print $2 }')
-  mkdir "$tree"
-  git archive "$commit" tests | tar -x -C "$tree" || fail "cannot read release $1: in a shallow clone, run git fetch --unshallow"
+use_released_clients() {
+  release_build
+  release_extract "$tree" client deploy
+  mkdir -p "$tree/build/release"
+  ln -s "$release/include" "$tree/build"
+  ln -s "$kathikond" "$build/flags" "$release/bin/kathikon" "$release/lib/libkathikon.a" "$tree/build/release"
+  build=$tree/build/release
+}
+
+# Omits the rows that test a behavior which an upgrade step in the changelog has removed.
+use_current_clients() {
+  local file omitted='^(compat, .*|bulk actions below level 8|declared schedules|cancel a job that fails meanwhile|find a job, list workers)$'
   cp -r client deploy "$tree"
-  # The suite compiles its Go programs inside the package's module, whose path was shorter before 0.4.0.
-  git show "$commit:client/go/go.mod" >"$tree/client/go/go.mod"
-  # These two rows expect a wrong result, which 0.4.0 corrected: a bad response discarded a healthy job.
-  [ "$1" != 0.3.0 ] || git show "$commit:$suite/rows.json" |
-    jq 'map(select(.name | IN("end refused", "a job unreadable") | not))' >"$tree/$suite/rows.json"
-  # This row expects that an outage costs an attempt, which 0.6.0 corrected.
-  [ "$1" != 0.5.0 ] || git show "$commit:$suite/rows.json" | jq 'map(select(.name != "lease presumed lost"))' >"$tree/$suite/rows.json"
-  # A suite without the harness does not reserve its node's port.
-  [ -e "$tree/tests/integration/harness/harness.py" ] || { pick_port && options=(--port "$port"); }
-  in_own_session -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" "${options[@]}" \
-    "${@:2}" || failed=1
+  for file in "$suite"/*rows.json; do
+    jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not))' "$file" >"$scratch/rows" || fail "cannot read $file"
+    mv "$scratch/rows" "$file"
+  done
 }
 
 if [ "$*" = quick ]; then
-  read -r version commit < <(tests/releases/build --list | tail -n 1)
-  mapfile -t rows < <(git show "$commit:$suite/rows.json" | jq -r 'map(select(.waits | not))[:3][].name')
-  rows_pass "$version" --runtime python "${rows[@]}"
-elif [ $# -gt 0 ]; then
-  rows_pass "$@"
-else
-  # The language packages exist since 0.3.0.
-  for version in $(tests/releases/build --since 0.3.0); do rows_pass "$version"; done
+  mapfile -t rows < <(jq -r 'map(select(.waits | not))[:3][].name' "$suite/rows.json")
+  set -- current --runtime python "${rows[@]}"
 fi
+case ${1:-} in
+released | current) "use_$1_clients" ;;
+*) fail 'the first argument must be released, current or quick' ;;
+esac
+in_own_session -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" "${@:2}" || fail 'see above'

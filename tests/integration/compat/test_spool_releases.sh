@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
-# Tests today's spool files with the relay and the node of an earlier release. test_golden.sh relays the spools that the releases wrote.
-#
-#   tests/integration/compat/test_spool_releases.sh [VERSION]      a release of tests/releases/build; the default is each in turn
+# Tests today's spool files with the relay and the node of the previous release. test_golden.sh relays the spools of all releases.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/release.sh
 . "$root/tests/integration/shell/release.sh"
-release_choose "$@"
+release_build
 cd "$scratch" || exit 1
 trace=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01
 
@@ -32,27 +30,21 @@ relay() {
   expect_text out "$2"
 }
 
-# expect_trace ID TRACE
-expect_trace() {
-  [ "$(curl -fsS "http://${node_http[node]}/v1/jobs/$1" | jq -r .trace)" = "$2" ] || fail "job $1 does not have the trace $2"
+expect_trace() { # ID
+  [ "$(curl -fsS "http://${node_http[node]}/v1/jobs/$1" | jq -r .trace)" = "$trace" ] || fail "job $1 does not have the trace $trace"
 }
 
-# A delayed job has a call time, which the relay must remove for the nodes before 0.4.0. The nodes of 0.2.0 store no traces.
-stored=$trace
-[ "$version" != 0.2.0 ] || stored=null
 for options in '{}' '{"delay": 3600}'; do
   id=$(spool "$options")
   relay "$kathikon" refused=0
-  expect_trace "$id" "$stored"
+  expect_trace "$id"
 done
 passed "today's relay delivers traced jobs to a node of $version"
-[ "$version" != 0.2.0 ] || exit 0 # This release has no spool.
 
 id=$(spool '{}')
 cp -r spool copy
 relay "$release/bin/kathikon" refused=0
-[[ $version != 0.[345].0 ]] || stored=null # These relays ignore the trace.
-expect_trace "$id" "$stored"
+expect_trace "$id"
 [ -z "$(ls -A spool)" ] || fail "the relay of $version has left files: $(ls -A spool)"
 passed "the relay of $version delivers a traced job and leaves no file"
 
@@ -66,5 +58,5 @@ relay "$release/bin/kathikon" refused=1
 "$kathikon" enqueue w --id "$dependency" >/dev/null || fail 'cannot enqueue the dependency'
 mv spool/refused/*.jobs spool
 relay "$kathikon" refused=0
-expect_trace "$id" "$trace"
+expect_trace "$id"
 passed "a job that the relay of $version has rejected keeps its trace"

@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
-# Runs an earlier release and this tree in one cluster. Nodes are upgraded and rolled back one at a time, under load from both
-# CLIs and from a program linked with the earlier library. No request may fail, snapshots must transfer in both directions, and
-# all nodes must reach the same state. After the feature level is raised, the earlier release must exit with a clear error.
-#
-#   tests/integration/compat/test_upgrade.sh [VERSION]      a release of tests/releases/build; the default is each in turn
+# Upgrades a cluster of the previous release to this tree while one member holds the feature level, rolls it back, and upgrades it again.
+# Nodes change one at a time, under load from both CLIs and from a program linked with the previous library. No request may fail, snapshots
+# must transfer in both directions, and all nodes must reach the same state. After the hold is removed and the level is raised, the previous
+# release must exit with a clear error, and its clients must keep working.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
 . "$root/tests/integration/shell/cluster.sh"
 # shellcheck source=tests/integration/shell/release.sh
 . "$root/tests/integration/shell/release.sh"
-release_choose "$@"
+release_build
 cd "$root" || exit 1
 
 cluster_make c 3 'segment_size = 8M' 'log_keep = 0'
@@ -18,6 +17,8 @@ cluster_make c 3 'segment_size = 8M' 'log_keep = 0'
 export KATHIKON_NODES=$nodes_c
 before=$release/sbin/kathikond
 ours=$scratch/kathikond
+old_cli=$release/bin/kathikon
+holder=3 # the node that holds the feature level, or empty
 
 # runs N PROGRAM: stops the node as a package's upgrade does, and starts that release.
 runs() {
@@ -25,6 +26,8 @@ runs() {
   starts "$@"
 }
 starts() {
+  local -x KATHIKON_HOLD_LEVEL=
+  [ "$1" != "$holder" ] || KATHIKON_HOLD_LEVEL=$known
   kathikond=$2 start_node "c/$1"
   within 30 is_joined "$1" || fail "node $1 does not come back: $(tail -n 3 "$scratch/c/$1.log")"
 }
@@ -34,9 +37,19 @@ is_joined() {
     jq -e '[.members[] | select(.connected)] | length == 3' >/dev/null &&
     "$kathikon" --nodes "$(cut -d , -f "$1" <<<"$nodes_c")" --timeout 2s stats >/dev/null 2>&1
 }
-upgrade_says() { # WORDS
-  "$kathikon" --yes cluster upgrade >"$scratch/out" 2>&1 || fail "cluster upgrade: $(cat "$scratch/out")"
+leads() { # N
+  "$kathikon" cluster transfer "$1" >/dev/null 2>&1
+  [ "$(print_leader "$nodes_c")" = "$1" ]
+}
+http() { # N PATH [CURL_ARGUMENT...]
+  curl -sS --fail-with-body "127.0.0.1:$((${node_address[c/$1]##*:} + 80))/v1/$2" "${@:3}"
+}
+rejects() { # TEXT COMMAND...
+  "${@:2}" >"$scratch/out" 2>&1 </dev/null && fail "${*:2} succeeds: $(cat "$scratch/out")"
   expect_text "$scratch/out" "$1"
+}
+expect_level() { # LEVEL
+  [ "$("$kathikon" --json stats | jq .level)" = "$1" ] || fail "the feature level is not $1: $("$kathikon" cluster status)"
 }
 
 # ---- The load: each job is acknowledged, or the test fails; it pauses while there is a file `quiet` ----
@@ -78,145 +91,100 @@ leads_and_sends() {
   done
   fail "node $2 has no snapshot of node $1"
 }
-# A program of the earlier release makes and reads one of everything.
+# A program that was built for the previous release creates and reads one of everything.
 everything() { # PREFIX LIBRARIES
   LD_LIBRARY_PATH=$2 "$scratch/fill" "$1" >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 }
 
-# Enqueues a job with a trace through node 1's HTTP port, whichever node is the leader, and checks that the trace is WANTED.
-trace_is() { # WANTED
-  local http id client=${nodes_c%%,*}
-  http=127.0.0.1:$((${client##*:} + 80))/v1/jobs
-  id=$(curl -sf --json '{"worker":"w","queue":"traced","trace":"00-t"}' "$http" | jq -r .id)
-  [ -n "$id" ] || fail 'a trace is refused'
-  [ "$(curl -sf "$http/$id" | jq -r .trace)" = "$1" ]
-}
-
-# Node 1 lists the queues of sessions even if the leader is too old to know them.
-lists_session_queues() {
-  local client=${nodes_c%%,*}
-  curl -sf "http://127.0.0.1:$((${client##*:} + 80))/v1/sessions/queues" | jq -e '.queues | type == "array"' >/dev/null
-}
-
-# Node 1 explains a wait even if the leader is too old to do so.
-explains_wait() {
-  local id client=${nodes_c%%,*}
-  local api=127.0.0.1:$((${client##*:} + 80))/v1
-  id=$("$kathikon" enqueue w --queue held) && "$kathikon" queues pause held >/dev/null && "$kathikon" show "$id" >/dev/null &&
-    [ "$(curl -sf "$api/jobs/$id/cause" "$api/causes?queue=held" | jq -j '.cause // .causes[0].cause')" = pausedpaused ]
-}
-
-# The searches of node 1's dashboard work even if the leader does not know their options.
-searches() {
-  local path client=${nodes_c%%,*}
-  for path in 'jobs?deep' 'jobs/search?deep' 'jobs/errors?by_type'; do
-    curl -sf "127.0.0.1:$((${client##*:} + 80))/v1/$path=true&queue=held&state=available&text=w" >/dev/null || return
+# Each node continues a bulk action with the token of the node before it, whatever release they run.
+continues_bulk_action() { # QUEUE
+  local node body="{\"where\": {\"queue\": \"$1\", \"states\": [\"scheduled\"]}}"
+  jq -nc --arg queue "$1" 'range(3500) | {worker: "w", queue: $queue, schedule_in_ms: 3600000}' >"$scratch/jobs"
+  quietly "$kathikon" enqueue --jsonl "$scratch/jobs"
+  for node in 1 2 3 1; do
+    quietly http "$node" 'jobs/delete?run_ms=0&timeout_ms=600000' --json "$body"
+    body=$(jq -c '{next}' "$scratch/said")
   done
+  [ "$("$kathikon" --json queues show "$1" | jq '.counts | add')" = 0 ] || fail "the bulk action has left jobs: $("$kathikon" queues show "$1")"
 }
 
-# Node 1 names the release that the leader, node 2, needs for a declaration or a lookup by unique key.
-names_needed_release() {
-  local client=${nodes_c%%,*}
-  local api=127.0.0.1:$((${client##*:} + 80))/v1
-  "$kathikon" cluster transfer 2 >/dev/null 2>&1
-  curl -s "$api/unique?key=k" | matches 'needs release 0.5' &&
-    curl -s --json '{"queues":{"q":{"max_attempts":3}},"dry":true}' "$api/declare" | matches 'needs release 0.5'
-}
-
-# Until the feature level rises, a group or an expiry is rejected and never dropped.
-rejects_rules() { # HTTP_ERROR
-  local words client=${nodes_c%%,*}
-  for words in 'enqueue w --group a' 'enqueue w --expires-in 1h' 'cron set ruled @yearly --worker w --group a' \
-    'batch open --then w --group a'; do
+# Today's CLI runs the commands that the upgrade runbook needs before and during the upgrade.
+operates() {
+  local words
+  for words in status 'cluster status' 'cluster wait' "cluster backup $scratch/backup" 'search order' errors running \
+    'cancel --task w --dry-run'; do
     # shellcheck disable=SC2086 # the words are separate arguments
-    "$kathikon" $words --queue ruled >"$scratch/out" 2>&1 && fail "$words is accepted"
-    expect_text "$scratch/out" 'kathikon cluster upgrade'
+    quietly unless_hung "$kathikon" $words
   done
-  curl -s --json '{"worker":"w","queue":"ruled","group":"a"}' "127.0.0.1:$((${client##*:} + 80))/v1/jobs" >"$scratch/out"
-  expect_text "$scratch/out" "$1"
+  quietly "$before" --verify "$scratch/backup"
+  rm "$scratch/backup"
 }
 
-# earlier_runs WORDS: the earlier release's CLI succeeds. A schedule or a retry can come due at any time, and a complete dump then exits with 1.
-earlier_runs() {
+# old_cli_runs WORDS: the previous release's CLI succeeds. A schedule or a retry can come due at any time, and a complete dump then exits with 1.
+old_cli_runs() {
   # shellcheck disable=SC2086 # the words are separate arguments
-  unless_hung "$release/bin/kathikon" $1 >"$scratch/out" 2>&1 || contains "$scratch/out" 'jobs came or moved during the dump' ||
-    fail "the earlier release fails at $1: $(tail -n 3 "$scratch/out")"
+  unless_hung "$old_cli" $1 >"$scratch/out" 2>&1 || contains "$scratch/out" 'jobs came or moved during the dump' ||
+    fail "the previous release fails at $1: $(tail -n 3 "$scratch/out")"
 }
 
 head -c 1000000 /dev/urandom >"$scratch/large"
 fill_build "$release" "$version"
 
-# The cluster says that it could rise, or does not.
-offers() { # LEVEL
-  [ "$("$kathikon" --timeout 2s --json cluster status | jq .level_possible)" = "$1" ]
-}
-
-# relay_late EXPECTED NUMBER...: relays delayed unique jobs with these ids from a spool file that is ten minutes old.
-called_ms=$(($(date +%s) - 600))000
-relay_late() {
-  local number
-  mkdir -p "$scratch/spool"
-  for number in "${@:2}"; do
-    printf '{"id":"%032x","worker":"late","queue":"late","priority":%d,"unique_key":"%s","schedule_in_ms":60000}\n' \
-      "$number" "$number" "$number"
-  done >"$scratch/spool/$called_ms-0.jobs"
-  "$kathikon" relay --spool "$scratch/spool" --exit-when-idle 100ms 2>"$scratch/out" || fail "relay: $(cat "$scratch/out")"
-  expect_text "$scratch/out" "$1 duplicate=0 refused=0"
-}
-
-# ---- Back and forth ----
+# ---- Upgrade and roll back ----
 kathikond=$before cluster_start c 3
-# A build that knows no feature level above those of the earlier release pretends to, so that there is one to switch on.
 known=$("$kathikon" --json stats | jq .level_known)
+# A build that has no feature level above that of the previous release pretends to have one, so that the level can rise.
 level=$(sed -n 's/^#define FSM_LEVEL \([0-9]*\)u$/\1/p' raft_fsm/fsm.h)
 [ "$level" -gt "$known" ] || level=$((known + 1))
 printf '#!/bin/sh\nKTH_PRETEND_LEVEL=%d exec "%s" "$@"\n' "$level" "$kathikond" >"$ours"
 chmod +x "$ours"
-
-# Nodes without call times get a fixed time instead of a delay. Job 2 had arrived before its producer spooled it.
-"$kathikon" enqueue late --queue late --id "$(printf %032x 2)" --priority 2 --unique 2 --in 1m >/dev/null || fail 'enqueue'
-relay_late 'new=1 known=1' 1 2
-[ "$("$kathikon" --json show "$(printf %032x 1)" | jq .scheduled_at_ms)" = $((called_ms + 60000)) ] || fail 'the delay does not count from the call'
-
-if [ "$known" -lt 4 ]; then
-  rejects_rules group
-  printf '{"id":"%032x","worker":"w","queue":"beside"%s}\n' 8 ',"group":"a"' 9 '' >"$scratch/spool/$called_ms-1.jobs"
-  "$kathikon" relay --spool "$scratch/spool" --exit-when-idle 100ms 2>"$scratch/out"
-  expect_text "$scratch/out" 'new=1 known=0 duplicate=0 refused=1'
-else
-  cluster_stores_payloads "$nodes_c" # so that the snapshots below have payloads
-fi
+cluster_stores_payloads "$nodes_c" # so that the snapshots below have payloads
+runs "$holder" "$before"           # The operator sets the hold before the upgrade.
+operates
+passed "the nodes of $version ignore the hold, and today's CLI inspects them and backs them up"
 
 : >"$scratch/refused"
 loaders=()
-for tool in "$release/bin/kathikon" "$kathikon"; do
+for tool in "$old_cli" "$kathikon"; do
   load "$tool" &
   loaders+=($!)
   env "$mark=1" "$tool" work --queue load --exec true --concurrency 2 >/dev/null 2>"$scratch/worker" &
 done
 runs 1 "$ours"
-upgrade_says ', unchanged' # the others know no more
-expect_text "$scratch/out" 'held back by these nodes'
-within 10 explains_wait || fail 'a wait is not explained in a cluster of two releases'
-[ "$known" -lt 3 ] || within 10 searches || fail 'a search fails in a cluster of two releases'
-within 10 lists_session_queues || fail 'GET /v1/sessions/queues fails in a cluster of two releases'
-if [ "$known" -lt 3 ]; then
-  trace_is null || fail 'a trace is stored although the other nodes do not know traces'
-else
-  trace_is 00-t || fail 'a trace is not stored in a cluster of two releases that both know traces'
-fi
+quietly "$kathikon" --yes cluster upgrade
+expect_text "$scratch/said" ', unchanged'
 leads_and_sends 1 3 "$before"
 everything old "$release/lib"
+continues_bulk_action new-leader
 agree
 leads_and_sends 2 1 "$ours"
-[ "$known" -ge 5 ] || within 10 names_needed_release || fail 'an older leader causes an unclear error'
 everything new "$(dirname "$build")/release" # which has our libkathikon.so.1
+continues_bulk_action old-leader
+operates
 agree
+passed 'nodes of both releases serve together, whichever leads'
+
 runs 3 "$ours"
-runs 1 "$before" # and back
 runs 2 "$ours"
+for leader in 1 "$holder"; do
+  within 30 leads "$leader" || fail "node $leader does not become the leader"
+  for cli in "$kathikon" "$old_cli"; do
+    rejects hold_level "$cli" --yes cluster upgrade
+    expect_text "$scratch/out" "node $holder"
+  done
+  rejects hold_level http 2 cluster/upgrade --json '{}'
+  expect_text "$scratch/out" "node $holder"
+  expect_level "$known"
+done
+everything held "$(dirname "$build")/release"
+passed "one member's hold keeps level $known against both CLIs and the HTTP API, whichever node leads"
+
+quietly "$kathikon" cluster snapshot # The previous release must also read the snapshot that this build has written.
+for node in 1 2 3; do runs "$node" "$before"; done
 agree
-runs 1 "$ours"
+expect_level "$known"
+for node in 3 2 1; do runs "$node" "$ours"; done
+expect_level "$known"
 touch "$scratch/stop"
 wait "${loaders[@]}"
 [ ! -s "$scratch/refused" ] || fail "$(sort "$scratch/refused" | uniq -c | head -n 3)"
@@ -226,61 +194,51 @@ all_done() {
 }
 within 30 all_done || fail "of $acked jobs not all are completed: $("$kathikon" queues show load)"
 agree
-passed "two releases at work together, and back: $acked jobs, none refused, none lost; all nodes agree"
+passed "a rollback and a second upgrade: $acked jobs, none rejected, none lost; all nodes agree"
 
 # ---- Raising the feature level is permanent ----
-within 10 offers "$level" || fail 'the cluster does not say that it could rise'
-[ "$known" -ge 4 ] || rejects_rules 'kathikon cluster upgrade'
-"$kathikon" cluster status >"$scratch/out"
-expect_text "$scratch/out" 'kathikon cluster upgrade'
-within 10 grep -q "event=upgrade_possible level=$level" "$scratch"/c/?.log || fail 'no leader says that the cluster could rise'
-"$kathikon" cluster upgrade >"$scratch/out" 2>&1 </dev/null && fail 'the level was raised without being asked'
-expect_text "$scratch/out" 'no node can be downgraded'
+holder=
+runs 3 "$ours"
+rejects 'no node can be downgraded' "$kathikon" cluster upgrade
 stop_node c/3
-"$kathikon" --yes --timeout $((2 * factor))s cluster upgrade >"$scratch/out" 2>&1 && fail 'the level was raised while a node was away'
-expect_text "$scratch/out" 'cannot read the feature level of node 3'
+rejects 'node 3' "$kathikon" --yes --timeout $((2 * factor))s cluster upgrade
 starts 3 "$ours"
-upgrade_says "feature level $level, was $known"
+expect_level "$known"
+quietly "$kathikon" --yes cluster upgrade
+expect_text "$scratch/said" "feature level $level, was $known"
 stop_node c/3
 kathikond=$before start_node c/3
 has_ended() {
   ! kill -0 "${node_pid[c/3]}" 2>/dev/null
 }
-within 20 has_ended || fail 'a release that does not know the level goes on'
-wait "${node_pid[c/3]}" && fail 'it ended with 0'
-grep -qE "feature level $level, (and|but) this kathikond (knows only|supports only level) $known" "$scratch/c/3.log" ||
-  fail "the earlier release does not name the feature levels: $(tail -n 3 "$scratch/c/3.log")"
+within 20 has_ended || fail "$version keeps running at level $level"
+wait "${node_pid[c/3]}" && fail "$version exits with 0"
+expect_text "$scratch/c/3.log" "feature level $level, but this kathikond supports only level $known"
 starts 3 "$ours"
-within 15 trace_is 00-t || fail 'a trace is not stored'
+passed "without the hold, the level rises to $level once all nodes are up, and $version then refuses to start"
+
 everything raised "$release/lib"
-relay_late 'new=1 known=2' 1 2 3
-# Job 3 has a call time, which the programs of the earlier release cannot decode and must not see.
-for words in "show $(printf %032x 3)" 'jobs --queue late' 'cluster dump' 'work --queue late --exec true --max-jobs 1'; do
-  earlier_runs "$words"
-done
-"$release/bin/kathikon" wait "$(printf %032x 3)" >"$scratch/out" 2>&1 || fail "the earlier release cannot wait: $(cat "$scratch/out")"
-# The earlier release's programs read and run a job with a group, an expiry and a checkpoint, and read a job that has expired.
+# The previous release's programs read and run a job with a group, an expiry and a checkpoint, and read a job that has expired.
 ruled=$("$kathikon" enqueue w --queue ruled --group a --group-ordered --expires-in 1h) || fail 'a group is rejected'
 expired=$("$kathikon" enqueue w --queue ruled --group b --expires-in 1ms) || fail 'an expiry is rejected'
 unless_hung "$kathikon" wait "$expired" >/dev/null 2>&1
-unless_hung "$release/bin/kathikon" work --queue ruled --max-jobs 1 --exec "echo saved | '$kathikon' checkpoint $ruled --save -; exit 1" 2>/dev/null
+unless_hung "$old_cli" work --queue ruled --max-jobs 1 --exec "echo saved | '$kathikon' checkpoint $ruled --save -; exit 1" 2>/dev/null
 [ "$("$kathikon" checkpoint "$ruled")" = saved ] || fail 'the checkpoint was not saved'
 "$kathikon" cron set ruled @yearly --worker w --group a --expires-in 1h >/dev/null || fail 'cron set'
 batch=$("$kathikon" batch open --then w --group a) || fail 'batch open'
 for words in "show $ruled" "show $expired" 'jobs --queue ruled --state retryable' 'jobs --queue ruled --state cancelled' \
   'events --queue ruled' 'cron list' 'cron show ruled' "batch show $batch" 'batch list' 'cluster dump' "retry $ruled" \
   'work --queue ruled --exec true --max-jobs 1' "wait $ruled"; do
-  earlier_runs "$words"
+  old_cli_runs "$words"
 done
-# The earlier release's programs read, back up and run a job whose args are on disk.
-cluster_stores_payloads "$nodes_c"
-stored=$("$release/bin/kathikon" enqueue w --queue stored --args-file "$scratch/large") || fail 'enqueue'
+# The previous release's programs read, back up and run a job whose args are on disk.
+stored=$("$old_cli" enqueue w --queue stored --args-file "$scratch/large") || fail 'enqueue'
 [ "$("$kathikon" --json stats | jq .payload_bytes)" -ge 1000000 ] || fail 'the args are in memory'
 for words in "show $stored" 'cluster dump' "cluster backup $scratch/backup"; do
-  earlier_runs "$words"
+  old_cli_runs "$words"
 done
-"$ours" --verify "$scratch/backup" >"$scratch/out" 2>&1 || fail "the earlier release's backup: $(cat "$scratch/out")"
-unless_hung "$release/bin/kathikon" work --queue stored --max-jobs 1 --exec "cat >'$scratch/ran'" 2>/dev/null
-cmp "$scratch/large" "$scratch/ran" || fail 'the earlier release gets other args'
+"$ours" --verify "$scratch/backup" >"$scratch/out" 2>&1 || fail "the previous release's backup: $(cat "$scratch/out")"
+unless_hung "$old_cli" work --queue stored --max-jobs 1 --exec "cat >'$scratch/ran'" 2>/dev/null
+cmp "$scratch/large" "$scratch/ran" || fail 'the previous release gets other args'
 agree
-passed "feature level $level is switched on once all nodes know it; the earlier release refuses it, and its programs work on"
+passed "the library and the CLI of $version work at level $level"

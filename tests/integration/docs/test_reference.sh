@@ -44,19 +44,19 @@ passed 'the index links to every page'
 # Programs, alerts, units, man pages and the packages' READMEs name pages of the manual, and stay installed after the manual has changed.
 shipped=(client deploy node rpc ':!*.md')
 mapfile -t readmes < <(printf 'client/%s/README.md\n' python javascript ruby go elixir)
-for commit in $(tests/releases/build --list | cut -d ' ' -f 2) ''; do
+for commit in $(tests/releases/build --list | tail -n 1 | cut -d ' ' -f 2) ''; do
   git cat-file -e "${commit:-HEAD}^{commit}" || fail "cannot read commit $commit: in a shallow clone, run git fetch --unshallow"
   pattern='(docs|guides|operations|reference|runbooks)/[A-Za-z0-9/-]+[.]md(#[a-z0-9_-]+)?'
   git grep -IhoE "$pattern" ${commit:+"$commit"} -- "${shipped[@]}"
   git grep -IhoE "$pattern" ${commit:+"$commit"} -- "${readmes[@]}"
 done >"$scratch/named"
-[ "$(sort -u "$scratch/named" | wc -l)" -ge 40 ] || fail 'found too few pages that the releases name'
+[ "$(sort -u "$scratch/named" | wc -l)" -ge 40 ] || fail 'found too few pages that the previous release and this tree name'
 while IFS='#' read -r page anchor; do
-  [ -f "docs/$page" ] || fail "a release names docs/$page, so keep that page with a link to its successor"
+  [ -f "docs/$page" ] || fail "this or the previous release names docs/$page, so keep that page with a link to its successor"
   [ -z "$anchor" ] || sed -n 's/^##* //p' "docs/$page" | tr 'A-Z ' 'a-z-' | tr -cd 'a-z0-9_\n-' | matches "^$anchor\$" ||
-    fail "a release names docs/$page#$anchor, so keep that heading with a link to its successor"
+    fail "this or the previous release names docs/$page#$anchor, so keep that heading with a link to its successor"
 done < <(sed 's|^docs/||' "$scratch/named" | sort -u)
-passed 'every page and heading that a release names still exists'
+passed 'every page and heading that this or the previous release names still exists'
 
 diff <(tests/releases/build --list) <(awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print $2, $3 }' docs/operations/install.md) ||
   fail 'docs/operations/install.md does not list the commits of tests/releases/build --list'

@@ -1,20 +1,22 @@
-# release.sh - helpers for the tests that compare this tree with an earlier release; source it after common.sh.
+# release.sh - helpers for the tests that use the previous release, or the data of any release; source it after common.sh.
 # shellcheck shell=bash disable=SC2154 # common.sh sets $root, $build and $scratch
 
-# release_choose [VERSION [OLDEST]]: sets $version, and $release to the directory where that release is installed. Without a version,
-# runs the calling test once for each release from OLDEST on, and exits.
-release_choose() {
-  local versions
-  version=${1:-}
-  if [ -z "$version" ]; then
-    versions=$("$root/tests/releases/build" --since "${2:-}") || fail 'cannot list the releases'
-    for version in $versions; do
-      "$0" "$version" || fail "with release $version"
-    done
-    exit
-  fi
+# release_find: sets $version and $commit to those of the previous release.
+release_find() {
+  read -r version commit < <("$root/tests/releases/build" --list | tail -n 1)
+}
+
+# release_build: calls release_find, and sets $release to the directory where the previous release is installed.
+release_build() {
+  release_find
   # shellcheck disable=SC2034 # the caller uses it
-  release=$("$root/tests/releases/build" "$(dirname "$build")" "$version") || fail "cannot build release $version"
+  release=$("$root/tests/releases/build" "$(dirname "$build")") || fail "cannot build release $version"
+}
+
+# release_extract DIRECTORY PATH...: copies these paths from the previous release's source tree. Call release_find first.
+release_extract() {
+  git -C "$root" archive "$commit" "${@:2}" | tar -x -C "$1" ||
+    fail "cannot read release $version: in a shallow clone, run git fetch --unshallow"
 }
 
 # fill_build PREFIX VERSION: builds tests/releases/fill.c as $scratch/fill, with the headers and the library installed in PREFIX.

@@ -1,13 +1,7 @@
-# Installs an earlier release's Debian packages and upgrades them to this tree's. Source this file after debian.sh. apt runs
+# Installs the previous release's Debian packages and upgrades them to this tree's. Source this file after debian.sh. apt runs
 # without a terminal, so no prompt can be answered.
 # shellcheck shell=bash disable=SC2154 # common.sh sets $root, $scratch, $kathikon and $port
 
-# VERSION COMMIT: those whose packages have the settings as a conffile, and the later releases.
-releases=$({
-  echo '0.1.0 02aca889e16069c079b2604de8ccacab44a6d17c'
-  echo '0.2.0~dev 675d481ca43d66005b02544fa72ebfa9fa9102aa'
-  "$root/tests/releases/build" --earlier
-} | sort -uV)
 settings=/etc/kathikon/kathikond.conf
 
 # install_version SYSTEM VERSION: its packages, which lie in /root/VERSION.
@@ -55,7 +49,7 @@ serves() {
 
 # check_upgrade SYSTEM VERSION: from there to this tree's packages and back, with the settings as shipped, and edited.
 check_upgrade() {
-  local system=$1 before=$2
+  local system=$1 before=$2 version
   install_version "$system" "$before" || fail "$system: $before: $(tail -n 5 "$scratch/log")"
   cp "$scratch/$system$settings" "$scratch/settings"
   moves "$system" new "upgrade from $before"
@@ -78,28 +72,14 @@ check_upgrade() {
   moves "$system" new 'removed and installed again'
 }
 
-# check_question SYSTEM: a node whose upgrade had stopped at dpkg's question goes on with this tree's packages.
-check_question() {
-  local system=$1
-  install_version "$system" 0.1.0 || fail "$system: 0.1.0: $(tail -n 5 "$scratch/log")"
-  cp "$scratch/settings" "$scratch/$system$settings"
-  install_version "$system" '0.2.0~dev' && fail "$system: 0.2.0~dev asks nothing, so this test shows nothing"
-  contains "$scratch/log" 'conffile prompt' || fail "$system: 0.2.0~dev: $(tail -n 5 "$scratch/log")"
-  moves "$system" new 'half installed'
-}
-
 # check_upgrades SYSTEM PACKAGE...: one that has what the packages need, but none of them.
 check_upgrades() {
-  local system=$1 version commit released
+  local system=$1 released
   mkdir -p "$scratch/$system/root/new"
   cp "${@:2}" "$scratch/$system/root/new"
   machine_make "$system"
-  while read -r -u 3 version commit; do
-    released=$("$root/tests/releases/deb" "$version" "$commit" 2>"$scratch/log") || fail "make deb of $version: $(tail -n 5 "$scratch/log")"
-    cp -r "$released" "$scratch/$system/root/$version"
-    check_upgrade "$system" "$version"
-    check_purge "$system"
-  done 3<<<"$releases"
-  check_question "$system"
+  released=$("$root/tests/releases/deb" 2>"$scratch/log") || fail "make deb of the previous release: $(tail -n 5 "$scratch/log")"
+  cp -r "$released" "$scratch/$system/root/previous"
+  check_upgrade "$system" previous
   check_purge "$system"
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -41,10 +40,7 @@ func main() {
 	enqueue := func(t int64) { must(noop.Enqueue(ctx, client, args{t, pad})) }
 	switch os.Args[2] {
 	case "work":
-		config := kathikon.WorkerConfig{Concurrency: number(3), Log: quiet{}}
-		if prefetch := number(4); prefetch > 0 { // by name, because release 0.3.0 lacks the field
-			reflect.ValueOf(&config).Elem().FieldByName("Prefetch").SetInt(int64(prefetch))
-		}
+		config := kathikon.WorkerConfig{Concurrency: number(3), Prefetch: number(4), Log: quiet{}}
 		worker := kathikon.NewWorker(client, config)
 		noop.Handle(worker, func(_ context.Context, given args) (any, error) {
 			if given.T > 0 {

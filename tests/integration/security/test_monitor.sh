@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
-# Tests the monitor permission through an upgrade from release 0.5.0: with the Helm chart's setup script, with the released CLI, and
-# against jobs whose contents, group keys and errors must stay hidden.
+# Tests the monitor permission: with the Helm chart's setup script, after a restart, and against jobs whose contents, group keys and errors
+# must stay hidden.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
-# shellcheck source=tests/integration/shell/cluster.sh
-. "$root/tests/integration/shell/cluster.sh"
-# shellcheck source=tests/integration/shell/release.sh
-. "$root/tests/integration/shell/release.sh"
-release_choose 0.5.0
-released=$release/bin/kathikon
 cd "$scratch" || exit 1
 
 works() { # COMMAND...
@@ -18,9 +12,9 @@ fails() { # TEXT COMMAND...
   "${@:2}" >out 2>&1 && fail "${*:2} succeeds: $(cat out)"
   expect_text out "$1"
 }
-expect_rights() { # CLI USER PERMISSIONS
-  works "$1" --json users
-  [ "$(jq -r --arg name "$2" '.. | select(.name? == $name).rights | join(" ")' out)" = "$3" ] || fail "$2 lacks '$3': $(cat out)"
+expect_rights() { # USER PERMISSIONS
+  works "$kathikon" --json users
+  [ "$(jq -r --arg name "$1" '.. | select(.name? == $name).rights | join(" ")' out)" = "$2" ] || fail "$1 lacks '$2': $(cat out)"
 }
 http() { # USER PATH [CURL_ARGUMENT...]
   curl -sS --fail-with-body -H "Authorization: Bearer $(cat "$1")" "$url/$2" "${@:3}"
@@ -31,51 +25,36 @@ sqs_as() { # USER ACTION
 }
 chart_grants() { # PERMISSION
   PATH=${kathikon%/*}:$PATH SERVICE_DOMAIN=test works sh setup.sh kathikon 0 'prometheus metrics'
-  expect_rights "$kathikon" prometheus "$1"
+  expect_rights prometheus "$1"
   works http prometheus metrics
 }
 
 sed "s|/etc/kathikon/users|.|; s|/etc/kathikon|.|" "$root/deploy/helm/kathikon/scripts/setup.sh" >setup.sh
 "$kathikon" token >prometheus
-cluster_make one 1
-kathikond=$release/sbin/kathikond cluster_start one 1
-export KATHIKON_NODES=${nodes_one:?} KATHIKON_TIMEOUT=$((30 * factor))s
-url=http://127.0.0.1:$((${nodes_one##*:} + 80))
-has_level_5() { "$kathikon" --json stats | jq -e '.level == 5' >/dev/null; }
-within 30 has_level_5 || fail 'the released node does not reach level 5'
+start_node node --audit_log "$scratch/audit"
+export KATHIKON_TIMEOUT=$((30 * factor))s
+url=http://${node_http[node]}
 
-chart_grants 'inspect:*'
-fails 'cluster upgrade' "$kathikon" user set prometheus 'monitor:*'
-stop_node one/1
-start_node one/1 --audit_log "$scratch/audit"
-chart_grants 'inspect:*'
+chart_grants 'monitor:*'
 within 30 grep -q 'user_set.*"ok"' audit || fail "the change is not audited: $(cat audit)"
 [ "$(grep -c user_set audit)" = 1 ] || fail "one change has several audit events: $(cat audit)"
-fails 'cluster upgrade' "$kathikon" user set prometheus 'monitor:*'
-works "$kathikon" --yes cluster upgrade
+works "$kathikon" user set prometheus 'inspect:*'
 chart_grants 'inspect:*'
-works "$kathikon" --yes user delete prometheus
+works "$kathikon" user set prometheus 'monitor:*'
 chart_grants 'monitor:*'
-chart_grants 'monitor:*'
-passed 'the chart grants monitor to a new user at level 6, and keeps an existing permission'
+passed 'the chart grants monitor to a new user, and keeps an existing permission'
 
 works "$kathikon" user set team 'monitor:*' monitor,manage:shop && mv out team
-works "$released" user set admin cluster && mv out admin
-expect_rights "$released" team manage:shop
-expect_rights "$released" prometheus ''
-fails 'has the monitor permission' "$released" user set team manage:shop claim:shop
-fails 'has the monitor permission' "$released" user set prometheus 'inspect:*'
-works "$released" user token team
-works "$released" --token-file prometheus stats
+works "$kathikon" user set admin cluster && mv out admin
 works http admin v1/cluster/snapshot --json '{}'
-stop_node one/1
-start_node one/1
-expect_rights "$kathikon" team 'monitor:* monitor,manage:shop'
+stop_node node
+start_node node
+expect_rights team 'monitor:* monitor,manage:shop'
 for path in users users/team whoami; do
   works http team "v1/$path"
   expect_text out '"monitor,manage:shop"'
 done
-passed 'the released CLI lists users, and neither widens nor drops a monitor permission'
+passed 'a snapshot keeps the permission, and the CLI and the HTTP API list it'
 
 for queue in pay shop; do
   job=$(jq -n --arg q $queue '{worker: "w", queue: $q, args: "secret-\($q)", group: "secret-\($q)", group_ordered: true}')
@@ -107,7 +86,6 @@ done
 works http team v1/history
 jq -e '.workers[0] | .failed == 2 and .error == null' out >/dev/null || fail "a task's error can come from any queue: $(cat out)"
 fails 'requires the inspect permission' "$kathikon" --token-file team cluster dump
-fails "may not inspect queue 'pay'" "$released" --token-file team cluster dump
 works "$kathikon" user set team none
 works http admin v1/users/prometheus -X PUT --json '{"rights": []}'
 passed 'a user who monitors all queues reads only the jobs that it may inspect'

@@ -1,1 +1,0 @@
-"""The code that the subjects python, ruby and rails share."""
