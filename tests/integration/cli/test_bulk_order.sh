@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Tests that the bulk requests of the CLI and of the HTTP API keep the order of an ordered group.
 #
-# Commands in flight can overtake each other in a failover, so the jobs must share one command. In an older cluster, each job's
-# command must wait for the previous one. The number of log entries shows which of the two has happened.
+# Commands in flight can overtake each other in a failover, so the jobs must share one command. The number of log entries shows that they do.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
@@ -10,7 +9,7 @@ cd "$scratch" || exit 1
 export KATHIKON_TIMEOUT=$((30 * factor))s PATH=$build:$PATH
 start_node node --payload_max 16M
 url=http://${node_http[node]}
-count=40 singly=0
+count=40
 
 ordered_jobs() { # QUEUE COUNT
   jq -nc "range($2) | {worker: \"w\", queue: \"$1\", group: \"g\", group_ordered: true, tags: [tostring]}"
@@ -36,7 +35,7 @@ keeps_order() { # QUEUE COMMAND...
   local before
   before=$(entries)
   "${@:2}" >/dev/null || fail "$2 $3"
-  [ $(($(entries) - before >= count)) = $singly ] || fail "$2 $3 took $(($(entries) - before)) log entries"
+  [ $(($(entries) - before)) -lt $count ] || fail "$2 $3 took $(($(entries) - before)) log entries"
   [ "$(available "$1" "map(.tags[0] | tonumber) == [range($count)]")" = true ] || fail "$2 $3 changed the order"
 }
 
@@ -221,15 +220,3 @@ curl -sSf -H 'Accept: application/x-ndjson' "$url/v1/jobs?state=available&queue=
 jq -e '[.errors[].line] == [range(.new; 37)] and (.errors[-1].detail | test("an earlier job"))' imported >/dev/null ||
   fail "the import responded with $(head -c 600 imported)"
 passed 'an import into a full cluster rejects the rest of an ordered group, but no other job'
-
-KTH_PRETEND_LEVEL=4 start_node older
-url=http://${node_http[older]}
-head -n 3 chain.jsonl | jq -cs '.[1].after = [.[0].id] | .[]' | upload /v1/jobs >/dev/null
-ids=$(jq -cs '{jobs: .[:3] | map({id})}' chain.jsonl)
-{ post cancel "$ids" && post retry "$ids"; } >/dev/null || fail 'cancel and retry'
-[ "$(available z '{jobs: map({id})}')" = "$ids" ] || fail "the retry left $(available z 'map(.id)')"
-passed 'at feature level 4, a retry keeps the order of its rows'
-
-singly=1
-actions_keep_order
-passed 'an older cluster gets the jobs of an ordered group one at a time'

@@ -137,16 +137,18 @@ contains "$scratch/out" 'recently removed' && fail 'existing jobs count as remov
 expect_text "$scratch/out" '3 jobs were skipped because this cluster has recently removed them'
 passed 'a load warns about the jobs that it cannot bring back yet'
 
-# Below feature level 4, a load enqueues the jobs. It completes an interrupted load, and a key that is held keeps no job out.
-KTH_PRETEND_LEVEL=3 start_node five
+# Without the cluster permission, a load enqueues the jobs. It completes an interrupted load, and a key that is held keeps no job out.
+start_node five
+"$kathikon" user set admin cluster >"$scratch/admin" 2>/dev/null || fail 'user set'
+"$kathikon" --token-file "$scratch/admin" --yes user set anonymous 'enqueue,manage:*' >/dev/null 2>&1 || fail 'user set anonymous'
 jq -c --arg id "$dead" 'select(.id == $id) | .state = "scheduled" | .available_at_ms = 253402300799999 | .attempts = 0' "$scratch/dump" >"$scratch/half"
 "$kathikon" cluster load "$scratch/half" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 "$kathikon" enqueue other --unique solid >/dev/null || fail enqueue
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '5 jobs; 1 jobs already existed, 0 finished jobs were skipped'
 expect_text "$scratch/out" 'without its unique key'
-expect_text "$scratch/out" 'lost their errors, history and enqueue time, because importing jobs requires feature level 4'
-"$kathikon" cluster load --dry-run "$scratch/dump" 2>"$scratch/out" && fail 'a dry run was accepted below feature level 4'
+expect_text "$scratch/out" "lost their errors, history and enqueue time, because importing jobs requires the 'cluster' permission"
+"$kathikon" cluster load --dry-run "$scratch/dump" 2>"$scratch/out" && fail 'a dry run was accepted without the cluster permission'
 [ "$("$kathikon" --json show "$dead" | jq -r .state)" = cancelled ] || fail 'the job that failed was left half-way'
 
 # Two that wanted a key until they start: the one that has it came second. And a job that was removed since is no matter.
@@ -179,12 +181,12 @@ curl -sf --json '{"count":3,"lease_ms":600000}' "${node_http[six]}/v1/jobs/claim
 states() { # NODES: prints the state, attempts and max_attempts of the three jobs
   for id in "$more" "$once" "$stopped"; do "$kathikon" --nodes "$1" --json show "$id"; done | jq -j '"\(.state) \(.attempts)/\(.max_attempts) "'
 }
-"$kathikon" --nodes "${node_address[five]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load at level 3: $(cat "$scratch/out")"
-[ "$(states "${node_address[five]}")" = 'available 0/2 cancelled 0/1 cancelled 0/20 ' ] || fail "at level 3, the jobs are $(states "${node_address[five]}")"
+"$kathikon" --nodes "${node_address[five]}" cluster load "$scratch/dump" 2>"$scratch/out" || fail "a load that enqueues: $(cat "$scratch/out")"
+[ "$(states "${node_address[five]}")" = 'available 0/2 cancelled 0/1 cancelled 0/20 ' ] || fail "the enqueued jobs are $(states "${node_address[five]}")"
 # An import over HTTP falls back to enqueueing too.
 curl -sf -H 'Accept: application/x-ndjson' "${node_http[six]}/v1/jobs?whole=true&state=executing" | jq -c '.id |= "abcdef" + .[6:]' |
   curl -sf -H 'Content-Type: application/x-ndjson' --data-binary @- "${node_http[five]}/v1/jobs?import=true" >"$scratch/out"
-[ "$(jq -c '[.new, (.cancelled | length)]' "$scratch/out")" = '[3,2]' ] || fail "an HTTP import at level 3: $(cat "$scratch/out")"
+[ "$(jq -c '[.new, (.cancelled | length)]' "$scratch/out")" = '[3,2]' ] || fail "an HTTP import that enqueues: $(cat "$scratch/out")"
 export KATHIKON_NODES=${node_address[seven]}
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '3 jobs; 0 jobs already existed, 0 finished jobs were skipped'
@@ -296,17 +298,17 @@ expect_text "$scratch/out" 'stop the workers'
 passed 'a dump beside a worker says so'
 
 # ---- A dump of the cluster that a forced recovery replaced is merged ----
-# start_pair NAME LEVEL: starts two voters at the ports in $peers, and points the CLI at them.
+# start_pair NAME: starts two voters at the ports in $peers, and points the CLI at them.
 start_pair() {
   local node
   for node in 1 2; do
-    KTH_PRETEND_LEVEL=$2 start_node "$1$node" --node_id "$node" --members "1=127.0.0.1:${peers[0]},2=127.0.0.1:${peers[1]}" \
+    start_node "$1$node" --node_id "$node" --members "1=127.0.0.1:${peers[0]},2=127.0.0.1:${peers[1]}" \
       --election_timeout 300 --segment_size 8M
   done
   KATHIKON_NODES=${node_address[${1}1]},${node_address[${1}2]}
 }
 
-# recover NAME LEVEL: dumps a cluster that went on after its node 1 was copied, and points the CLI at the recovered copy.
+# recover NAME: dumps a cluster that went on after its node 1 was copied, and points the CLI at the recovered copy.
 recover() {
   local force=("$kathikond" --data "$scratch/$1" --node_id 1 --segment_size 8M --force-new-cluster)
   pick_port && peers=("$port") && pick_port && peers+=("$port")
@@ -332,7 +334,7 @@ import() { # NAME: imports the HTTP export, and prints the number of new, existi
 }
 state() { "$kathikon" --json show "$1" 2>/dev/null | jq -r .state; }
 
-recover recorded 4
+recover recorded
 "$kathikon" cluster load --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'dry run, would load: 1 queues and schedules, 4 jobs; 1 jobs already existed'
 expect_text "$scratch/out" 'merge: 3 new jobs to run, 1 new jobs that have finished, 0 new jobs held'
@@ -349,11 +351,10 @@ expect_text "$scratch/out" "requires the 'cluster' permission"
 [ "$(state "$first") $(state "$second") $(state "$ended")" = 'available scheduled cancelled' ] || fail 'the merge lost a job'
 [ "$(import recorded)" = '[0,2,0]' ] || fail "a merge over HTTP: $(cat "$scratch/out")"
 
-recover unrecorded 3
-"$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a dump of the replaced cluster was loaded below level 4'
-expect_text "$scratch/out" 'cluster upgrade'
-[ "$(import unrecorded)" = '[0,0,2]' ] || fail "an HTTP import below level 4: $(cat "$scratch/out")"
-"$kathikon" --yes cluster upgrade >/dev/null 2>&1 || fail 'cluster upgrade'
+# A cluster records only its latest split. A slightly lower id stands for the cluster before an earlier forced recovery.
+recover unrecorded
+replaced=$(jq -rn 'first(inputs.cluster | strings)' "$scratch/dump")
+sed -i "s/$replaced/$(printf %016x $((16#$replaced - 1)))/" "$scratch/dump" "$scratch/export"
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" && fail 'a dump of the replaced cluster was loaded without a split'
 expect_text "$scratch/out" 'Add --split-at TIME'
 [ "$(import unrecorded)" = '[0,0,2]' ] || fail "an HTTP import without a split: $(cat "$scratch/out")"

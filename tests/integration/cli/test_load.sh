@@ -21,7 +21,9 @@ rejects() {
   [ $? -eq 1 ]
 }
 start_node new
-KTH_PRETEND_LEVEL=3 start_node low
+start_node low
+on low user set admin cluster >token 2>/dev/null || fail 'user set'
+on low --token-file token --yes user set anonymous 'enqueue,claim,manage:*' >/dev/null 2>&1 || fail 'user set anonymous'
 start_node old
 
 # ---- Upstream results ----
@@ -72,7 +74,7 @@ for id in "$large" "$reduced"; do expect_text out "job $id cannot read all of it
 [ "$(api new "jobs/$available/before" | jq '.jobs[0].seq')" -lt "$(api new "jobs/$available" | jq .seq)" ] ||
   fail 'a job could be claimed before its upstream job was stored'
 load low dump || fail "$(cat out)"
-expect_text out "job $available cannot read all of its upstream results in this cluster, because importing jobs requires feature level 4"
+expect_text out "job $available cannot read all of its upstream results in this cluster, because importing jobs requires the 'cluster' permission"
 passed 'a load keeps the upstream results of every job that can run, or names the job'
 
 start_node merged

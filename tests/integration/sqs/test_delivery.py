@@ -1,4 +1,4 @@
-"""Tests how a queue's attributes and settings affect its messages. The node must start at feature level 4."""
+"""Tests how a queue's attributes and settings affect its messages."""
 import json
 import os
 import pathlib
@@ -55,40 +55,22 @@ class Queue:
         return {"QueueUrl": self.url, "ReceiptHandle": message["ReceiptHandle"]}
 
 
-class Level4(unittest.TestCase):
-    def test_nothing_is_stored_that_an_older_node_would_drop(self):
-        queue = Queue(RedriveAllowPolicy='{ "redrivePermission": "allowAll" }')
-        for attribute in {"RedriveAllowPolicy": '{"redrivePermission":"denyAll"}'}, {"SqsManagedSseEnabled": "true"}:
-            self.assertRaisesRegex(SqsError, "feature level 5", queue.set, **attribute)
-        self.assertRaisesRegex(SqsError, "feature level 5", sqs.StartMessageMoveTask, SourceArn=queue.arn)
-        self.assertEqual(show("queues", "show", queue.name)["sqs"]["attributes"]["RedriveAllowPolicy"], '{"redrivePermission":"allowAll"}')
-
+class Delivery(unittest.TestCase):
     def test_a_redrive_moves_ordered_jobs(self):
         jobs = [kathikon("enqueue", "task", "--queue", "ordered", "--group", "g", "--group-ordered") for _ in range(3)]
         kathikon("queues", "redrive", "ordered", "--to", "redriven")
         self.assertEqual([job["id"] for job in show("jobs", "--queue", "redriven")["jobs"]], jobs)
 
-
-class Upgrade(unittest.TestCase):
-    def test_a_period_applies_to_old_messages_only_once_it_is_set_at_level_5(self):
+    def test_a_new_period_applies_to_waiting_messages_and_dead_letters(self):
         dead = Queue(MessageRetentionPeriod="6000")
         queue = Queue(dead=dead, MessageRetentionPeriod="7000")
         letter, waiting = queue.send(), queue.send()
-        handle = queue.receive()
-        for seconds in (600, 0):
-            sqs.ChangeMessageVisibility(**handle, VisibilityTimeout=seconds)
-        self.assertEqual(show("show", letter)["errors"][0]["reason"], "the visibility timeout was set to 0")
-        queue.set(MessageRetentionPeriod="60")
-        kathikon("--yes", "cluster", "upgrade")
-        dead.set(VisibilityTimeout="5")
-        self.assertEqual((period_s(letter), period_s(waiting)), (None, 7000))
-        dead.set(MessageRetentionPeriod="6000")
+        sqs.ChangeMessageVisibility(**queue.receive(), VisibilityTimeout=0)
+        dead.set(MessageRetentionPeriod="8000")
         queue.set(MessageRetentionPeriod="9000")
         queue.set(VisibilityTimeout="5")
-        self.assertEqual((period_s(letter), period_s(waiting)), (6000, 9000))
+        self.assertEqual((period_s(letter), period_s(waiting)), (8000, 9000))
 
-
-class Level5(unittest.TestCase):
     def test_a_dump_carries_the_current_period(self):
         queue = Queue()
         message = queue.send().replace("-", "")
@@ -145,8 +127,6 @@ class Level5(unittest.TestCase):
         queue.send()
         self.assertRaises(SqsError, sqs.DeleteMessage, **queue.receive(VisibilityTimeout=0))
 
-
-class Level6(unittest.TestCase):
     def test_the_default_attempt_limit_does_not_end_the_receives(self):
         kathikon("queues", "set", "unlimited", "--backoff", "fixed", "--backoff-base", "10ms", "--backoff-cap", "10ms")
         url = sqs.GetQueueUrl(QueueName="unlimited")["QueueUrl"]

@@ -48,13 +48,6 @@ stop_node node
 passed 'consumers share one row in the list of workers, and do not fill its page'
 
 rm -r "$scratch/node"
-KTH_PRETEND_LEVEL=3 start_open_node
-curl -s -d 'Action=CreateQueue&QueueName=a' "$SQS_ENDPOINT" >"$scratch/response"
-expect_text "$scratch/response" 'UnsupportedOperation</Code><Message>the SQS API needs feature level 4'
-stop_node node
-passed 'a cluster below feature level 4 names the upgrade'
-
-rm -r "$scratch/node"
 certs=$scratch/certs
 make_certs() { "$root/deploy/tls/make-certs" "$certs" "$@" >"$scratch/made" 2>&1 || fail "make-certs: $(cat "$scratch/made")"; }
 make_certs ca

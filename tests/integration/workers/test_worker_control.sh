@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests control requests (quiet and stop) through the CLI and HTTP, including the error on a cluster whose feature level does
-# not support them. tests/unit/client/lib/test_worker_control.c tests how workers react.
+# Tests control requests (quiet and stop) through the CLI and HTTP.
+# tests/unit/client/lib/test_worker_control.c tests how workers react.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
@@ -41,12 +41,3 @@ refused 2 "'mailer' is not a session number" workers stop mailer
 code=$(curl -sS -o "$scratch/out" -w '%{http_code}' -X POST "$web/v1/sessions/2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c/stop")
 [ "$code" = 409 ] || fail "HTTP answers $code: $(cat "$scratch/out")"
 passed 'who is not there cannot be steered'
-
-KTH_PRETEND_LEVEL=1 start_node old
-web=http://${node_http[old]}
-number=$(open "$one") || fail 'no session'
-refused 1 'kathikon cluster upgrade' workers quiet "$number"
-curl -sS -X POST "$web/v1/sessions/$one/quiet" >"$scratch/out"
-expect_text "$scratch/out" 'kathikon cluster upgrade'
-[ "$(wishes)" = '[null]' ] || fail "at level 1: $(wishes)"
-passed 'at feature level 1 the operator is told what to do'
