@@ -11,7 +11,6 @@
 #include "client/lib/calls/node_reports.h"
 #include "client/lib/calls/paused_queues.h"
 #include "client/lib/core/cluster_pin.h"
-#include "raft_fsm/base/features.h"
 
 #define LEADER_TIMEOUT_MS 500u /* The leader's own address may be unreachable from here. */
 

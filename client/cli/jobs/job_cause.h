@@ -1,5 +1,5 @@
 /* job_cause.h - Shows why a job waits, as the leader explains it. Both functions show nothing if the
- * job is not waiting, if the user may not inspect its queue, or if the leader is too old. */
+ * job is not waiting, or if the user may not inspect its queue. */
 #ifndef KTH_CLIENT_CLI_JOBS_JOB_CAUSE_H
 #define KTH_CLIENT_CLI_JOBS_JOB_CAUSE_H
 

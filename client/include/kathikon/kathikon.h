@@ -179,8 +179,8 @@ struct kth_new_job {
     int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
     /* If another job holds the unique key, cancel that job and enqueue this job instead. Applies
      * only if the other job is in the same queue and was never claimed. The other job must not be
-     * listed in `after`. A job that was claimed and then retried manually
-     * gives up a KTH_UNIQUE_START key instead, and both jobs run. */
+     * listed in `after`. A job that was claimed and then retried manually gives up a
+     * KTH_UNIQUE_START key instead, and both jobs run. */
     bool unique_replace;
     uint8_t if_failed; /* What happens if a job in `after` fails (enum kth_if_failed). */
     /* Dependencies: up to KTH_AFTER jobs that must complete before this job can be claimed. The
@@ -371,8 +371,8 @@ enum kth_wish {
  * kth_wish. A program that calls kth_claim() directly should call this function every 20 s, even
  * while busy. The call keeps the session alive but renews no leases.
  *
- * The result is KTH_WISH_NONE before the first claim. Returns
- * KTH_ERR_SESSION if a session has ended and lost its leases. Since 0.2.0. */
+ * The result is KTH_WISH_NONE before the first claim. Returns KTH_ERR_SESSION if a session has
+ * ended and lost its leases. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_wish(struct kth_client *client, int *wish_out);
 
 /* --- Managing and inspecting jobs and queues --- */

@@ -6,9 +6,8 @@
  * prefix. "cluster" allows everything, and "none" allows nothing. A client without an access token
  * acts as the "anonymous" user, which has full access until you change its permissions.
  *
- * The verb monitor shows queues and statistics, but no jobs.
- * The verb operate allows retrying and cancelling jobs. It hides
- * their contents, so the functions that return jobs still need inspect.
+ * The verb monitor shows queues and statistics, but no jobs. The verb operate allows retrying and
+ * cancelling jobs. It hides their contents, so the functions that return jobs still need inspect.
  *
  * In addition to the codes in kathikon.h, these calls return KTH_ERR_REFUSED if the caller lacks
  * the "cluster" permission. Since 0.2.0. */

@@ -149,7 +149,7 @@ struct worker_limits {
     uint64_t requeued_due_ms; /* See worker_requeue(). */
 };
 
-/* The watchdog process is `kathikon work --keeper`, from release 0.3 or later. Its standard input
+/* The watchdog process is `kathikon work --keeper`. Its standard input
  * is a packet socket, and each packet lists the ids of the worker's current sessions. A zero id
  * dismisses the watchdog. If the worker process exits without dismissing it, the watchdog fails the
  * jobs of those sessions. The watchdog finds the cluster through its environment. */
