@@ -20,7 +20,6 @@ SLOW = 0.05  # an older request does not count toward FLIGHTS_MAX, so this is al
 HOLD = 0.001  # the wait for each request in flight, so a stalled cluster gets new connections ever more slowly
 ROWS_MAX = 256
 BYTES_MAX = 1 << 20
-UNSUPPORTED_PAUSE = 60.0  # how long jobs are sent alone after a node of release 0.3 has rejected the bulk route
 
 
 class Row:
@@ -50,12 +49,11 @@ class Coalescer:
         self._waiting: list[Group] = []
         self._flights: dict[Group, float] = {}  # when each request in flight started
         self._callers: set[object] = set()
-        self._alone_until = 0.0
 
     async def enqueue(self, transport: Transport, pool: Pool, body: bytes) -> Any:
         """Enqueue an encoded job. The response and the errors are those of `POST /v1/jobs`."""
         caller, started = pool.caller(), time.monotonic()
-        if caller in self._callers or started < self._alone_until:  # a signal handler must not wait for the call that it interrupted
+        if caller in self._callers:  # a signal handler must not wait for the call that it interrupted
             return await transport.ask(pool, "POST", "/v1/jobs", body, headers=JSON)
         row = Row(body, pool.signal())
         own = Group(row)
@@ -156,8 +154,6 @@ class Coalescer:
         try:
             responses = (await transport.ask(pool, "POST", "/v1/jobs/enqueue", body, headers=JSON, delivery=delivery))["jobs"]
         except errors.Error as error:
-            if error.status in (404, 405):
-                self._alone_until = time.monotonic() + UNSUPPORTED_PAUSE
             for row in rows:
                 row.may_be_stored = delivery.may_be_applied
                 if not error.status:  # no node responded in time. Each caller gets a copy, to which it attaches its job

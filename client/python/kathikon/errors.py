@@ -1,11 +1,8 @@
 """Client errors, and the exceptions that a handler raises to control its job's outcome."""
 from __future__ import annotations
 
-import re
 from datetime import timedelta
 from typing import Any
-
-UPGRADE_ADVICE = "upgrade all nodes and run `kathikon cluster upgrade`"
 
 
 class Error(Exception):
@@ -87,8 +84,6 @@ def from_response(status: int, problem: dict[str, Any]) -> Error:
     elif status >= 500:
         kind = Error
     text = str(problem.get("detail") or problem.get("title") or f"HTTP status {status}")
-    if re.match(r"(\w+\.)?(group(_limit|_ordered|_rate_count)?|expires_(in|at)_ms): no such key", text):  # from release 0.3 or older
-        text = f"{text}; to use groups or expiry, {UPGRADE_ADVICE}"
     error = kind(text, str(problem.get("type", "")).removeprefix("urn:kathikon:"), status, problem.get("field"))
     if isinstance(error, Conflict):
         error.holder = problem.get("holder")

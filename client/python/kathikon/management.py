@@ -7,7 +7,7 @@ from typing import Any
 from urllib.parse import quote
 
 from .declaration import Change, Cron, QueueSettings, queue_body, schedule_body
-from .errors import Invalid, NotFound
+from .errors import NotFound
 from .routing import checked
 from .selection import ANY, STATES, Selection, nonempty, rows
 from .transport import Transport
@@ -34,7 +34,7 @@ class Management:
             checked(self.transport, schedule.job)
         body = {"prefix": prefix, "dry": dry_run, "queues": {name: queue_body(settings) for name, settings in (queues or {}).items()},
                 "schedules": None if schedules is None else {name: schedule_body(schedule) for name, schedule in schedules.items()}}
-        return [Change(one["action"], one["kind"], one["name"]) for one in self._since_0_5("POST", "/v1/declare", body).get("changes", ())]
+        return [Change(one["action"], one["kind"], one["name"]) for one in self.request("POST", "/v1/declare", body).get("changes", ())]
 
     def jobs(self, *, queue: str = ANY, task: str = ANY, tag: str = ANY, group: str = ANY, batch: str = ANY,
              states: Collection[str] = ANY) -> Selection:
@@ -43,7 +43,7 @@ class Management:
 
     def find(self, *, unique: str, queue: str = "") -> dict[str, Any] | None:
         """Return the full record of the job that holds a unique key, or None. `queue` limits the search."""
-        job: dict[str, Any] | None = self._since_0_5("GET", "/v1/unique", query={"key": nonempty("unique", unique), "queue": queue or ""})["job"]
+        job: dict[str, Any] | None = self.request("GET", "/v1/unique", query={"key": nonempty("unique", unique), "queue": queue or ""})["job"]
         return job
 
     def queue(self, name: str) -> dict[str, Any]:
@@ -88,9 +88,3 @@ class Management:
         for row in rows(self.request, "/v1/sessions/queues"):
             queues.setdefault(row["session"], []).append(row["queue"])
         return [{**worker, "queues": sorted(queues.get(worker["id"], ()))} for worker in rows(self.request, "/v1/sessions")]
-
-    def _since_0_5(self, method: str, path: str, body: Any = None, query: Any = None) -> Any:
-        try:
-            return self.request(method, path, body, query)
-        except NotFound:
-            raise Invalid(f"{path} needs release 0.5 or later; upgrade all nodes", "version", 404) from None

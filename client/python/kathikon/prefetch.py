@@ -4,9 +4,6 @@ A worker claims only when all its jobs have started, so the cluster's limit of 2
 """
 from __future__ import annotations
 
-from .errors import UPGRADE_ADVICE
-from .logs import log
-
 WORK_AHEAD = 0.005  # the buffer holds about this much work for each slot
 WAIT_MAX = 0.1  # prefetched jobs are released if they have waited this long
 SMOOTHING = 0.05  # the weight of the latest handler in the mean run time
@@ -19,11 +16,10 @@ class Prefetch:
         self._most, self._concurrency = most, concurrency
         self._next = 0
         self._mean: float | None = None
-        self._is_rejected = False
 
     def extra(self) -> int:
         """Return the number of extra jobs for the next claim."""
-        if self._mean is None or self._is_rejected:
+        if self._mean is None:
             return 0
         return min(self._most, self._next, int(self._concurrency * WORK_AHEAD / max(self._mean, 1e-6)))
 
@@ -37,12 +33,6 @@ class Prefetch:
     def on_claimed(self, extra: int, is_full: bool) -> None:
         grown = 2 * self.extra() + 1 if extra else max(self._next, 1)
         self._next = grown if is_full else 0
-        if self._is_rejected and self._most:  # a claim has succeeded without extra jobs
-            self._most = 0
-            log.warning("prefetching is off, because the cluster does not support it; %s", UPGRADE_ADVICE)
-
-    def on_rejected(self) -> None:
-        self._is_rejected = True
 
     def on_released(self) -> None:
         self._next = 0

@@ -20,7 +20,6 @@ from .outcome import call, of_result
 from .pydantic_codec import codecs
 from .pool import Pool
 from .routing import checked
-from .selection import WAITING
 from .spool import Spool
 from .task import tasks
 from .transport import Transport, to_json
@@ -158,7 +157,7 @@ class Recorded(list[NewJob[Any]]):
     def _respond(self, method: str, path: str, body: Any) -> dict[str, Any]:
         if method == "GET" or path in ("/v1/jobs", "/v1/jobs/claim") or path == "/v1/jobs/cancel" and "dry" in (body or ()):
             raise RuntimeError(f"{method} {path} needs a real response, which recorded() cannot provide; use node()")
-        self.calls.extend((method, path, None if one is None else json.loads(to_json(one))) for one in _per_state(path, body))
+        self.calls.append((method, path, None if body is None else json.loads(to_json(body))))
         match path.split("/")[2:]:
             case ["batches"] if body and "id" in body:
                 batch = self._batches.setdefault(body["id"], RecordedBatch(body))
@@ -231,16 +230,6 @@ class Recorded(list[NewJob[Any]]):
 
 
 open_batch = Client.batch  # the real method, which the recorder wraps
-
-
-def _per_state(path: str, body: Any) -> list[Any]:
-    """Return the bodies to record. A bulk action has one for each state, and a cancel of running jobs repeats the waiting states."""
-    match body:
-        case {"where": {"states": list(states), **where}}:
-            if path == "/v1/jobs/cancel" and "executing" in states:
-                states = states + [state for state in states if state in WAITING]
-            return [{**body, "where": {**where, "state": state}} for state in states]
-    return [body]
 
 
 def _as_received(job: NewJob[Any]) -> NewJob[Any]:

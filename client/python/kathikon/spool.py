@@ -149,7 +149,7 @@ def _files(jobs: Sequence[NewJob[Any]], rejections: list[Invalid]) -> Iterator[b
 
 
 def _trace_suffix() -> bytes:
-    """Return the bits of the current trace context as spaces and tabs, which relays before release 0.6 ignore."""
+    """Return the bits of the current trace context as spaces and tabs, because a spool line has no key for a trace."""
     try:
         context = (trace.here() or "").encode()
     except Exception:  # the job matters more than its trace

@@ -5,7 +5,6 @@ import os
 import signal
 import time
 from pathlib import Path
-from unittest import mock
 
 from kathikon import Client, Discard, Retry, Snooze, Stopped, current, task
 
@@ -214,10 +213,7 @@ def grow() -> int:
     member = ping.options(batch=current().batch)
     with Client() as client, client.batch(outer=current().batch):
         client.enqueue(member.job())
-        with mock.patch.object(client, "enqueue", wraps=client.enqueue) as overridden:
-            made = client.enqueue_many([member.job(), ping.job(), member.job()])
-        assert overridden.call_count == 2, "a subclass's enqueue() must see the members"
-        return made.new
+        return client.enqueue_many([member.job(), ping.job(), member.job()]).new
 
 
 @task("py.grow_process", process=True, max_attempts=1, **MINE)

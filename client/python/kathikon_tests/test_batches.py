@@ -3,7 +3,8 @@ import os
 import unittest
 
 import jobs_of_tests as jobs
-from kathikon import Client, Conflict, NewJob, Worker
+from kathikon import Attempt, Client, Conflict, NewJob, Worker
+from kathikon.attempt import running
 from kathikon.testing import node
 
 DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
@@ -77,6 +78,33 @@ class MemberTest(unittest.TestCase):
                 client.request("POST", "/v1/queues/python/resume")
                 self.assertEqual(job.result(DEADLINE), 3)
                 self.assertEqual(batch.wait(DEADLINE)["completed"], 5)
+
+    def running_member(self, queue):
+        """Make this thread run the only member of a closed batch, and return the batch and the claimed job."""
+        with client.batch() as batch:
+            batch.enqueue(NewJob("idle", {}).with_options(queue=queue, lease=3600))
+        [claimed] = client.request("POST", "/v1/jobs/claim", {"queues": [queue]})["jobs"]
+        self.addCleanup(running.reset, running.set(Attempt(claimed)))
+        return batch, claimed
+
+    def test_a_members_bulk_enqueue_counts_resent_jobs_and_duplicates(self):
+        batch, _ = self.running_member("resends")
+        members = [idle(1, unique="twin"), idle(2, unique="twin"), idle(3)]
+        with self.assertLogs("kathikon", "WARNING"):
+            summaries = [batch.enqueue_many(members) for _ in range(2)]
+        duplicates = {members[1].id: members[0].id}
+        self.assertEqual([(made.new, made.exists, made.duplicates) for made in summaries], [(2, 0, duplicates), (0, 2, duplicates)])
+        self.assertEqual(record(batch)["members"], 3)
+
+    def test_a_members_bulk_enqueue_needs_its_lease_and_its_own_batch(self):
+        with client.batch() as other:
+            other.enqueue(idle(0))
+        batch, claimed = self.running_member("outsiders")
+        foreign, late = idle(1, batch=other.id), idle(2, batch=batch.id)
+        self.assertRaisesRegex(Conflict, f"job {foreign.id} .*closed", client.enqueue_many, [foreign, idle(3, batch=batch.id)])
+        client.request("POST", f"/v1/jobs/{claimed['id']}/release", {"token": claimed["token"]})
+        self.assertRaisesRegex(Conflict, f"job {late.id} .*closed", client.enqueue_many, [late])
+        self.assertEqual((record(other)["members"], record(batch)["members"]), (1, 2))
 
     def test_a_duplicate_is_a_warning_or_an_error(self):
         holder = client.enqueue(idle(0, unique="held"))

@@ -5,7 +5,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from kathikon import Attempt, Invalid, NotFound, Stopped, Unavailable, current, errors, step, step_async, task
+from kathikon import Attempt, Invalid, NotFound, Stopped, Unavailable, current, step, step_async, task
 from kathikon.checkpoint import ClusterStore
 from kathikon.task import tasks
 from kathikon.testing import recorded
@@ -76,12 +76,10 @@ class StepTest(unittest.TestCase):
             self.assertEqual(self.job.load_checkpoint(), {"charge": "r_1"})
         asyncio.run(handle())
 
-    def test_an_old_node_asks_for_an_upgrade(self):
-        self.respond(NotFound("GET /v1 lists all that there are"))
-        with self.assertRaisesRegex(Invalid, "kathikon cluster upgrade"):
-            self.job.load_checkpoint()
+    def test_a_missing_route_is_an_error_and_not_a_lost_lease(self):
+        self.respond(NotFound("no such route"))
+        self.assertRaises(NotFound, self.job.load_checkpoint)
         self.assertIsNone(self.job.stop_reason)
-        self.assertIn("kathikon cluster upgrade", str(errors.from_response(400, {"detail": "group: no such key; there are id, worker"})))
 
     def test_the_recorder_resumes_a_job_that_failed(self):
         self.enterContext(mock.patch.dict(tasks, clear=True))

@@ -6,7 +6,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from kathikon import Client, Invalid, NewJob, OutcomeUnknown, Unavailable, errors
+from kathikon import Client, Invalid, NewJob, OutcomeUnknown, Unavailable
 from kathikon.transport import Transport
 from .test_transport import HANG, Case
 
@@ -68,12 +68,6 @@ class AsyncTest(unittest.IsolatedAsyncioTestCase):
     async def test_each_caller_gets_its_own_job_after_a_timeout(self):
         self.bulk_error = OutcomeUnknown("timed out", "unknown")
         self.assertEqual([error.job.worker for error in await self.finish(await self.start("a", "b"))], ["a", "b"])
-
-    async def test_an_old_node_gets_single_requests(self):
-        self.bulk_error = errors.from_response(405, {})
-        await self.finish(await self.start("a", "b"))
-        await self.finish(await self.start(*"cdefg"))
-        self.assertEqual([path for path, _, _ in self.requests], [BULK] + [SINGLE] * 7)
 
     async def test_a_request_is_bounded_by_rows_and_bytes(self):
         await self.finish(await self.start(*["a"] * 257, *["b" * 600_000] * 2))

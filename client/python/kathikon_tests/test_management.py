@@ -17,6 +17,7 @@ class ManagementTest(unittest.TestCase):
             self.assertRaisesRegex(TypeError, "lease_ms is not a queue setting", Client().declare, queues={"mail": {"lease_ms": 5000}})
         self.assertEqual([path for _, path, _ in jobs.calls], ["/v1/declare", "/v1/jobs/retry"])
         self.assertEqual(jobs.calls[0][2]["queues"], {"mail": {"lease_ms": 60000}})
+        self.assertEqual(jobs.calls[1][2]["where"], {"tag": "a", "states": ["discarded"]})
 
     def test_an_async_bulk_enqueue_is_recorded(self):
         with recorded() as jobs:

@@ -34,14 +34,6 @@ class PrefetchTest(unittest.TestCase):
         prefetch.on_handled(1.0)
         self.assertEqual(claims(prefetch, True, True), [0, 0])
 
-    def test_an_old_cluster_turns_prefetching_off_with_one_warning(self):
-        prefetch = Prefetch(10, 4)
-        prefetch.on_handled(0.0001)
-        prefetch.on_rejected()
-        with self.assertLogs("kathikon", "WARNING") as logged:
-            self.assertEqual(claims(prefetch, True, True, True), [0, 0, 0])
-        self.assertEqual(len(logged.output), 1)
-
     def test_only_delivered_extra_jobs_make_prefetching_ample(self):
         prefetch = Prefetch(10, 4)
         prefetch.on_handled(0.0001)

@@ -22,18 +22,15 @@ class SpanTest(unittest.TestCase):
         propagate = mock.Mock(extract=dict, inject=lambda said: said.update(traceparent="00-a-b-01", tracestate="x=1"))
         return mock.patch.dict(sys.modules, {"opentelemetry": mock.Mock(), "opentelemetry.trace": api, "opentelemetry.propagate": propagate})
 
-    def test_a_job_says_in_which_span_it_was_sent_to_nodes_that_take_it(self):
+    def test_a_job_says_in_which_span_it_was_sent(self):
         made = (200, {"id": "1", "state": "available", "outcome": "new"})
-        refused = (400, {"type": "urn:kathikon:invalid", "detail": "trace: no such key; there are id, queue"})
-        lines = (200, {"new": 0, "exists": 0, "errors": [{"line": 1, "status": 400, "detail": "trace: no such key"}]})
-        node = MadeUpNode(made, refused, made, made, lines, (200, {"new": 1, "exists": 0, "errors": []}))
+        node = MadeUpNode(made, (200, {"new": 1, "exists": 0, "errors": []}))
         self.addCleanup(node.stop)
         job = NewJob("w", {})
-        with self.there(mock.MagicMock()), Client(f"http://{node.node}") as client, Client(f"http://{node.node}") as other:
-            for _ in range(3):
-                client.enqueue(job)
-            self.assertEqual(other.enqueue_many([job]).new, 1)
-        self.assertEqual([json.loads(body).get("trace") for _, body in node.requests], ["00-a-b-01 x=1"] * 2 + [None] * 2 + ["00-a-b-01 x=1", None])
+        with self.there(mock.MagicMock()), Client(f"http://{node.node}") as client:
+            client.enqueue(job)
+            self.assertEqual(client.enqueue_many([job]).new, 1)
+        self.assertEqual([json.loads(body).get("trace") for _, body in node.requests], ["00-a-b-01 x=1"] * 2)
 
     def test_a_job_is_a_span_of_its_sender_and_a_failed_one_says_why(self):
         api, error = mock.MagicMock(), ValueError("no")
