@@ -1,9 +1,7 @@
 # frozen_string_literal: true
 
 require "logger"
-require "net/http" # unused here, but programs written for release 0.3.0 may rely on it being loaded
 require_relative "kathikon/attempt"
-require_relative "kathikon/former_names"
 require_relative "kathikon/task"
 
 # Client and worker library for Kathikon, a replicated job queue.

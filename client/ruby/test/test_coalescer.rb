@@ -67,9 +67,9 @@ class CoalescerTest < Minitest::Test
     assert_equal [Kathikon::Unavailable, Kathikon::OutcomeUnknown], errors.map(&:class)
   end
 
-  def test_an_old_node_gets_single_requests
-    2.times { assert_equal %w[new new], together(%w[a b], -> { raise Kathikon.error_for(405, {}) }).map(&:outcome) }
-    assert_equal [1, 4], [@shared.size, @alone.size]
+  def test_the_jobs_of_a_rejected_request_are_sent_alone
+    2.times { assert_equal %w[new new], together(%w[a b], -> { raise Kathikon.error_for(400, {}) }).map(&:outcome) }
+    assert_equal [2, 4], [@shared.size, @alone.size]
   end
 
   def test_an_interrupted_caller_harms_no_other_caller

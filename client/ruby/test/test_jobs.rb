@@ -49,15 +49,10 @@ class JobsTest < Minitest::Test
   def test_groups_and_expiry_become_keys_of_the_api
     job = Kathikon::NewJob.new("w", group: 7, group_limit: 2, group_ordered: false, group_rate: [100, 60], expires_in: 1.5, expires_at: Time.at(2))
     assert_equal({ "group" => "7", "group_limit" => 2, "group_rate_count" => 100, "group_rate_period_ms" => 60_000, "expires_in_ms" => 1500,
-                   "expires_at_ms" => 2000 }, job.later.except("worker", "args"))
+                   "expires_at_ms" => 2000, "group_ordered" => false }, job.later.except("worker", "args"))
     { group_rate: 100, expires_at: 60 }.each do |name, value|
       assert_match(/\A#{name}: expected/, assert_raises(TypeError) { Kathikon::NewJob.new("w", name => value).body }.message)
     end
-  end
-
-  def test_an_old_nodes_rejection_of_a_group_says_what_to_do
-    error = Kathikon.error_for(400, { "detail" => "group: no such key; there are id, queue, ..." })
-    assert_match(/\Agroup: this node is too old .* `kathikon cluster upgrade`\z/, error.message)
   end
 
   def test_a_key_gives_the_id_that_a_node_gives

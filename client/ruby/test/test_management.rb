@@ -17,7 +17,7 @@ class ManagementTest < Minitest::Test
       assert_empty Kathikon.client.declare(queues: { mail: { backoff: :fixed } })
       assert_equal 0, Kathikon.client.jobs(task: Report, queue: :mail, states: :retryable).retry_all.done
       assert_match(/real response/, assert_raises(RuntimeError) { Kathikon.client.jobs.count }.message)
-      assert_equal({ "task" => "report.managed", "queue" => "mail", "state" => "retryable" }, jobs.calls.last.last["where"])
+      assert_equal({ "task" => "report.managed", "queue" => "mail", "states" => ["retryable"] }, jobs.calls.last.last["where"])
     end
   end
 

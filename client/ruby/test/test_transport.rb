@@ -356,12 +356,6 @@ class TransportTest < Minitest::Test
     assert_equal({ jobs.last.id => "7" }, client(node([200, "application/json", summary])).enqueue_many(jobs).ids)
   end
 
-  def test_a_node_that_rejects_traces_gets_jobs_without_them
-    old = client(node([400, PROBLEM, JSON.generate(detail: "trace: unknown key")], good, good))
-    Replace.during(Kathikon::Tracing, :context, "parent") { 2.times { old.enqueue("w") } }
-    assert_equal [true, false, false], (@requests.map { |request| request.include?("parent") })
-  end
-
   def test_a_full_cluster_spools_only_the_jobs_that_it_rejected
     jobs = Array.new(2) { Kathikon::NewJob.new("w") }
     summary = JSON.generate(new: 1, exists: 0, errors: [{ line: 2, status: 507 }])

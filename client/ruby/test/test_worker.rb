@@ -199,6 +199,36 @@ class WorkerTest < Minitest::Test
     end
   end
 
+  # Runs the block as the only member of a closed batch, and yields the batch and the attempt.
+  def as_member(queue)
+    batch = client.batch { |open| open.enqueue("idle", {}, queue: queue, lease: 3600) }
+    attempt = Kathikon::Attempt.new(client.request("POST", "/v1/jobs/claim", { queues: [queue] })["jobs"].first, client)
+    attempt.run { yield batch, attempt }
+  end
+
+  def member_count(batch) = client.request("GET", "/v1/batches/#{batch.id}")["members"]
+
+  def test_a_members_bulk_enqueue_counts_resent_jobs_and_duplicates
+    members, stored = [job(unique: "twin"), job(unique: "twin"), job(group_ordered: false)], []
+    as_member("resends") do |batch|
+      summaries = with_log { Array.new(2) { batch.enqueue_many(members) { |_, id| stored << id } } }
+      duplicates = { members[1].id => members[0].id }
+      assert_equal [[2, 0, duplicates], [0, 2, duplicates]], (summaries.map { |made| [made.new, made.exists, made.duplicates] })
+      assert_equal [members.values_at(0, 2, 0, 2).map(&:id), 3], [stored, member_count(batch)]
+    end
+  end
+
+  def test_a_members_bulk_enqueue_needs_its_lease_and_its_own_batch
+    other = client.batch { |open| open.enqueue(job) }
+    as_member("outsiders") do |batch, attempt|
+      foreign, late = job(batch: other.id), job(batch: batch.id)
+      assert_match(/job #{foreign.id} .*closed/, assert_raises(Kathikon::Conflict) { client.enqueue_many([foreign, job(batch: batch.id)]) }.message)
+      client.request("POST", "/v1/jobs/#{attempt.id}/release", { token: attempt.token })
+      assert_match(/job #{late.id} .*closed/, assert_raises(Kathikon::Conflict) { client.enqueue_many([late]) }.message)
+      assert_equal [1, 2], [member_count(other), member_count(batch)]
+    end
+  end
+
   def test_a_batch_whose_block_raises_is_cancelled
     batch = nil
     assert_raises(KeyError) { client.batch(then: job) { |open| (batch = open).enqueue(job) && raise(KeyError) } }
@@ -378,22 +408,6 @@ class WorkerTest < Minitest::Test
     yield said
   ensure
     Kathikon.logger = nil
-  end
-
-  def test_prefetching_turns_itself_off_if_the_cluster_rejects_it
-    with_log do |said|
-      worker, rejected = Kathikon::Worker.new(queues: ["old"], concurrency: 1, prefetch: 10).start, 0
-      transport = worker.instance_variable_get(:@engine).pools.first.instance_variable_get(:@transport)
-      transport.define_singleton_method(:call) do |method, path, body = nil, **options|
-        body.is_a?(Hash) && body[:prefetch] && (rejected += 1) ? raise(Kathikon.error_for(400, {})) : super(method, path, body, **options)
-      end
-      results = -> { Array.new(5) { |a| Tasks::Add.set(queue: "old").enqueue(a: a) }.map(&:result) }
-      results.call until rejected.positive?
-      assert_equal [1, 2, 3, 4, 5], results.call
-      assert_equal [1, 1], [rejected, said.string.scan("prefetching is off").size]
-    ensure
-      worker.stop
-    end
   end
 
   def test_another_keeper_begins_when_one_was_killed

@@ -13,7 +13,6 @@ module Kathikon
     HOLD, WAIT_MAX = 0.001, 0.05
     ROWS_MAX, BYTES_MAX = 256, 1 << 20 # per request
     ROW_BYTES = 1 << 16 # a larger job is sent alone
-    OLD_NODE_PAUSE = 60.0 # how long to send jobs alone after a node of release 0.3 or older rejected the route
 
     # One caller's job. `state` is :waiting, :sending or :done. `outcome` is the node's row or the
     # shared request's error. It stays nil if the job must be sent again, alone.
@@ -29,13 +28,13 @@ module Kathikon
     end
 
     def initialize(transport)
-      @transport, @lock, @paused_until = transport, Mutex.new, 0.0
+      @transport, @lock = transport, Mutex.new
       reset
     end
 
     # Enqueues the job with the given JSON text. Returns or raises what a request for that job alone would.
     def enqueue(text, timeout)
-      return post(text, timeout) if timeout != @transport.settings.timeout || text.bytesize > ROW_BYTES || Kathikon.now < @paused_until
+      return post(text, timeout) if timeout != @transport.settings.timeout || text.bytesize > ROW_BYTES
       share(call = Call.new(text), timeout)
       outcome = call.outcome
       raise outcome.class, outcome.message if outcome.is_a?(Error) # each caller needs its own exception
@@ -99,7 +98,6 @@ module Kathikon
       rows = @transport.call_bulk("/v1/jobs/enqueue", timeout: timeout) { (calls = calls.reject { |call| call.state == :done }).map(&:text) }
       calls.zip(rows) { |call, row| call.outcome = row }
     rescue Error => e
-      @paused_until = Kathikon.now + OLD_NODE_PAUSE if [404, 405].include?(e.status)
       calls.each { |call| call.outcome = e } if e.instance_of?(Unavailable) || e.is_a?(OutcomeUnknown)
     end
 

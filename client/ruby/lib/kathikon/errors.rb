@@ -68,10 +68,7 @@ module Kathikon
 
   ERROR_CLASSES = { 401 => Refused, 403 => Refused, 404 => NotFound, 409 => Conflict, 503 => Unavailable, 504 => OutcomeUnknown,
                     507 => Full }.freeze
-  OLD_NODE_KEY = /\b((?:group|expires)\w*): no such key; .*/ # how release 0.3.0 rejects these options
-  private_constant :ERROR_CLASSES, :OLD_NODE_KEY
-
-  UPGRADE_ADVICE = "upgrade all nodes and run `kathikon cluster upgrade`"
+  private_constant :ERROR_CLASSES
 
   # Returns whether a worker should repeat the request that raised `error`.
   def self.transient?(error) = !error.is_a?(Error) || error.is_a?(Unavailable) || error.is_a?(OutcomeUnknown) || error.status >= 500
@@ -84,7 +81,6 @@ module Kathikon
   def self.error_for(status, problem)
     kind = ERROR_CLASSES.fetch(status) { status >= 500 ? Error : Invalid }
     text = problem["detail"] || problem["title"] || "HTTP status #{status}"
-    text = text.sub(OLD_NODE_KEY) { "#{$1}: this node is too old for groups and expiry; #{UPGRADE_ADVICE}" }
     kind.new(text, status: status, field: problem["field"], type: problem["type"].to_s.delete_prefix("urn:kathikon:"), holder: problem["holder"])
   end
 end

@@ -28,7 +28,7 @@ module Kathikon
     def declare(prefix = nil, schedules: nil, queues: {}, dry_run: false)
       body = { prefix: prefix, dry: dry_run, queues: queues.transform_values { |settings| queue_body(settings) },
                schedules: schedules&.transform_values { |schedule| { **schedule, job: NewJob.template(schedule.fetch(:job), self) } } }
-      request_new_route("POST", "/v1/declare", body).fetch("changes", []).map { |one| Change.new(*one.values_at("action", "kind", "name")) }
+      request("POST", "/v1/declare", body).fetch("changes", []).map { |one| Change.new(*one.values_at("action", "kind", "name")) }
     end
 
     # Returns the Selection of jobs that match all the given filters: `queue`, `task` (a name or a class),
@@ -39,7 +39,7 @@ module Kathikon
     end
 
     # Returns the full record of the job that holds a unique key, or nil. `queue` limits the search.
-    def find(unique:, queue: nil) = request_new_route("GET", "/v1/unique", query: { key: unique.to_s, queue: queue.to_s })["job"]
+    def find(unique:, queue: nil) = request("GET", "/v1/unique", query: { key: unique.to_s, queue: queue.to_s })["job"]
 
     # Returns a queue's "counts" by state, "paused" and settings. An unused queue has zero counts and no settings.
     def queue(name)
@@ -82,12 +82,6 @@ module Kathikon
     private
 
     def named_path(kind, name, *verb) = name.to_s.empty? ? raise(ArgumentError, "name: must not be empty") : path(kind, name, *verb)
-
-    def request_new_route(...)
-      request(...)
-    rescue NotFound
-      raise Invalid.new("this call needs release 0.5 or later; upgrade all nodes", type: "version", status: 404)
-    end
 
     def queue_body(settings)
       Settings.check_options(settings, QUEUE_SETTINGS.keys, "queue")

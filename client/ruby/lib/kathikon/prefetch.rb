@@ -35,10 +35,5 @@ module Kathikon
     def reset
       @count, @mean = 0, nil
     end
-
-    def turn_off
-      @limit = @count = 0
-      Kathikon.log(:warn, "prefetching is off, because the cluster does not support it; #{UPGRADE_ADVICE}")
-    end
   end
 end

@@ -130,7 +130,7 @@ module Kathikon
         raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if is_read || path == "/v1/jobs/claim"
         body = JSON.parse(Kathikon.to_json(body))
         return { "id" => body["id"], "state" => "available", "outcome" => add(body, {}) } if path == "/v1/jobs"
-        per_state(path, body).each { |one| calls << [method, path, one] }
+        calls << [method, path, body]
         return open_batch(body["id"] || NewJob.id_of(key), body) if path == "/v1/batches"
         id, verb = path.match(%r{\A/v1/batches/(\h+)/(close|cancel)\z})&.captures
         batches[id]&.state = verb == "close" ? "closed" : "failed"
@@ -143,14 +143,6 @@ module Kathikon
       def batches = @batches ||= {}
       def nested(id) = batches.select { |_, inner| inner.body["outer"] == id }
       def members(id) = [*self, *callbacks.reject { |job| job.state == "available" }].select { |job| job.batch == id }
-
-      # Returns the bodies to record. A bulk action has one for each state, and a cancel of running jobs repeats the waiting states.
-      def per_state(path, body)
-        states = body.dig("where", "states") if body.is_a?(Hash)
-        return [body] unless states.is_a?(Array)
-        states += states & WAITING if path == "/v1/jobs/cancel" && states.include?("executing")
-        states.map { |state| body.merge("where" => body["where"].except("states").merge("state" => state)) }
-      end
 
       def add(body, options)
         job = RecordedJob.new(body, options, self)

@@ -48,7 +48,6 @@ module Kathikon
       end
     rescue StandardError => e
       return if @closed
-      return report(id, token, verb, fields.except(:reset_attempts)) if fields[:reset_attempts] && e.is_a?(Invalid) # a node before 0.6.0
       Kathikon.log(:warn, "job #{id}: the outcome was not recorded: #{e.message}")
       return if refused || !e.is_a?(Invalid)
       failure = Endings.failed("the cluster rejected the outcome: #{e.message}", **fields.slice(:permanent, :confirm_cancel))

@@ -17,9 +17,7 @@ module Kathikon
     include Enumerable
 
     FINAL = %w[completed discarded cancelled].freeze
-    # Cancelling a retryable job unblocks its ordered group, so the available jobs go first.
-    CANCEL_ORDER = (%w[scheduled available retryable executing] + FINAL).freeze
-    private_constant :FINAL, :CANCEL_ORDER
+    private_constant :FINAL
     # The order in which jobs advance, so that a scan follows them. Internal to the package.
     STATES = [*WAITING, "executing", *FINAL].freeze
 
@@ -89,30 +87,11 @@ module Kathikon
     def run(action, states, **fields)
       raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
-      return run_each(action, states, fields) if fields[:dry]
-      first = start_together(action, states, fields)
-      return finish(action, first, BulkResult.new(0, 0)) if first
-      return run_each(action, states, fields) unless action == :cancel && states.include?("executing")
-      total = run_each(action, CANCEL_ORDER & states, fields)
-      # The repeats find the jobs that have moved to a state that was already scanned.
-      total.done += run_each(action, WAITING & states, fields).done
-      total
+      filters = fields[:dry] ? states.map { |state| { state: state } } : [{ states: states }] # the cluster orders the states of a change
+      filters.each_with_object(BulkResult.new(0, 0)) { |filter, total| finish(action, post(action, where: { **@where, **filter }, **fields), total) }
     end
 
-    # Returns the first response, or nil if the cluster is below feature level 8, and so accepts only one state at a time.
-    def start_together(action, states, fields)
-      post(action, where: { **@where, states: states }, **fields)
-    rescue Invalid => e
-      raise unless e.field == "states" || e.message.start_with?("states: no such key")
-    end
-
-    def run_each(action, states, fields)
-      states.each_with_object(BulkResult.new(0, 0)) do |state, total|
-        finish(action, post(action, where: { **@where, state: state }, **fields), total)
-      end
-    end
-
-    # Adds a response and its continuations to the total, and returns the total.
+    # Adds a response and its continuations to the total.
     def finish(action, part, total)
       while part
         total.done += part["done"].to_i
@@ -120,7 +99,6 @@ module Kathikon
         total.reason ||= part["detail"] if total.refused.positive?
         part = part["more"] && post(action, next: part["next"])
       end
-      total
     end
 
     def post(action, body) = request("POST", "/v1/jobs/#{action}", body)

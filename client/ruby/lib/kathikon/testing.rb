@@ -1,6 +1,5 @@
 # frozen_string_literal: true
 
-require "net/http"
 require "tmpdir"
 require_relative "recorder"
 require_relative "sandbox"
@@ -54,9 +53,15 @@ module Kathikon
     # Like `node`, but under `kathikon sandbox`, deletes the sandbox's data and uses its nodes and faults instead.
     def sandbox_or_node(&test)
       return node(&test) if ENV.fetch("KATHIKON_SANDBOX", "").empty?
-      sandbox, url = URI(ENV.fetch("KATHIKON_SANDBOX")), ENV.fetch("KATHIKON_URL")
-      Net::HTTP.start(sandbox.hostname, sandbox.port, nil, read_timeout: 300) { |http| http.post("/reset", "", "Content-Type" => "text/plain").value }
+      url = ENV.fetch("KATHIKON_URL")
+      reset(URI(ENV.fetch("KATHIKON_SANDBOX")))
       redirect(url) { yield url }
+    end
+
+    def reset(sandbox)
+      request = "POST /reset HTTP/1.1\r\nHost: #{sandbox.host}:#{sandbox.port}\r\nContent-Length: 0\r\n\r\n"
+      response = Socket.tcp(sandbox.hostname, sandbox.port) { |socket| Connection.new(socket, nil).exchange(request, TryTimer.new(300)) }
+      raise "kathikon sandbox: cannot delete the data: #{response.body}" unless response.status == 200
     end
 
     def redirect(url)
@@ -80,6 +85,6 @@ module Kathikon
       end
       port
     end
-    private_class_method :port, :redirect
+    private_class_method :port, :redirect, :reset
   end
 end
