@@ -1,23 +1,12 @@
 """Access tokens: reads and validates the token, which is sent only in the Authorization header."""
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Mapping
 from pathlib import Path
 
 from .errors import Invalid
-
-INVISIBLE = " \t\r\n\v\f\u00a0\u200b\ufeff"
-QUOTES = ('""', "''", "“”", "‘’", "„“", "„”", "«»")
-
-
-def plain(text: str) -> str:
-    """Strip surrounding quotes and invisible characters from a setting, as the node and the CLI do."""
-    text = text.strip(INVISIBLE)
-    if text[:1] + text[1:][-1:] in QUOTES and text[-1] not in text[1:-1]:
-        text = text[1:-1].strip(INVISIBLE)
-    return text
+from .text import decode, trim, variable
 
 
 class Secret:
@@ -28,15 +17,15 @@ class Secret:
         self._token, self._file = token, None if token else file
         self._where = "token"
         if not token and not file:
-            named = variables.get("KATHIKON_TOKEN", "")
+            named = variable("KATHIKON_TOKEN", variables) or ""
             # `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore a numeric value.
             # The worker's access token is then in KATHIKON_USER_TOKEN, which is read last so that a command can set its
             # own access token.
             self._token = None if re.fullmatch(r"\d*", named) else named
-            self._file = None if self._token else variables.get("KATHIKON_TOKEN_FILE")
+            self._file = None if self._token else variable("KATHIKON_TOKEN_FILE", variables)
             self._where = "KATHIKON_TOKEN"
             if not self._token and not self._file:
-                self._token, self._where = variables.get("KATHIKON_USER_TOKEN"), "KATHIKON_USER_TOKEN"
+                self._token, self._where = variable("KATHIKON_USER_TOKEN", variables), "KATHIKON_USER_TOKEN"
         self.headers()  # report an invalid token right away
 
     def headers(self) -> dict[str, str]:
@@ -46,7 +35,9 @@ class Secret:
             text, where = self._token, self._where
         else:
             return {}
-        token = plain(re.sub(r"\A\s*(export\s+)?[A-Z_]+=", "", plain(text)))  # accept a systemd or shell assignment
+        token = trim(where, text)
+        if assignment := re.match(r"(export\s+)?[A-Z_]+=", token):  # as in a systemd or shell file
+            token = trim(where, token[assignment.end():])
         # Never send anything but an access token, because the value could be an unrelated secret.
         if not re.fullmatch(r"kth[!-~]{1,509}", token):
             raise Invalid(f"{where} does not contain a valid access token", field="token")
@@ -70,9 +61,7 @@ class Secret:
         try:
             if path.exists() and not path.is_file():  # a pipe could be read only once
                 raise Invalid(f"{file} is not a regular file", field="token_file")
-            raw = path.read_bytes()
-            is_wide = raw[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)  # PowerShell writes UTF-16
-            return raw.decode("utf-16" if is_wide else "utf-8", "replace")
+            return decode(file, path.read_bytes())
         except OSError as error:
             raise Invalid(f"{file} cannot be read: {error.strerror}", field="token_file") from None
 

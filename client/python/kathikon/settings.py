@@ -10,7 +10,8 @@ from urllib.parse import urlsplit
 
 from .arguments import wrong_type
 from .errors import Invalid
-from .secret import Secret, plain
+from .secret import Secret
+from .text import trim, variable
 from .tls import TlsFiles
 
 CLIENT_PORT = 7600
@@ -88,7 +89,7 @@ def delay_ms(value: float | timedelta, name: str, clamp: bool = False) -> int:
 
 def parse_duration(text: str, name: str) -> float:
     """Parse a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and return seconds."""
-    found = re.fullmatch(rf"(\d+)\s*({'|'.join(UNITS)})", plain(text))
+    found = re.fullmatch(rf"(\d+)\s*({'|'.join(UNITS)})", text)
     if found is None:
         raise Invalid(f"{name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not {text!r}", field=name)
     return int(found[1]) * UNITS[found[2]]
@@ -96,7 +97,7 @@ def parse_duration(text: str, name: str) -> float:
 
 def environment_ms(name: str, default: int, low: int, high: int) -> int:
     """Return the milliseconds in an environment variable. Raises ValueError if they are invalid."""
-    text = plain(os.environ.get(name, "")) or str(default)
+    text = variable(name) or str(default)
     if not re.fullmatch("[0-9]{1,20}", text) or not low <= int(text) <= high:
         raise ValueError(f"{name} must be a number of milliseconds from {low} to {high}, not {text!r}")
     return int(text)
@@ -105,7 +106,7 @@ def environment_ms(name: str, default: int, low: int, high: int) -> int:
 def parse_url(text: str, port: int = CLIENT_PORT + HTTP_PORT_OFFSET) -> tuple[Node, ...]:
     """Parse a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`."""
     nodes = []
-    for part in filter(None, re.split(r"[\s,;]+", plain(text))):
+    for part in filter(None, re.split(r"[\s,;]+", text)):
         bare = "://" not in part
         shown = part.rpartition("@")[2]  # keep any password out of error messages
         try:
@@ -142,24 +143,20 @@ def settings(
     environment: Mapping[str, str] = os.environ,
 ) -> Settings:
     """Build the settings from the arguments, falling back to the environment."""
-    environment = {name: plain(text) for name, text in environment.items() if name.startswith("KATHIKON_")}
-    authority = tls_ca or environment.get("KATHIKON_TLS_CA") or None
-    certificate = tls_cert or environment.get("KATHIKON_TLS_CERT") or None
-    key = tls_key or environment.get("KATHIKON_TLS_KEY") or None
+    authority = tls_ca or variable("KATHIKON_TLS_CA", environment)
+    certificate = tls_cert or variable("KATHIKON_TLS_CERT", environment)
+    key = tls_key or variable("KATHIKON_TLS_KEY", environment)
     for name, given in ("url", url), ("token", token), ("token_file", None if token else token_file):
         if given and (isinstance(given, bytes) or not hasattr(given, "strip")):  # Django has lazy strings
             raise wrong_type(name, "a string", given, TypeError if isinstance(given, bytes) or name == "token_file" else AttributeError)
-    named = bool(url)
-    url = url or environment.get("KATHIKON_URL")
-    native = environment.get("KATHIKON_NODES")
     if url:
-        nodes = parse_url(url)
-    elif native:
-        nodes = parse_native(native, authority is not None)
+        nodes = parse_url(trim("url", url))
+    elif text := variable("KATHIKON_URL", environment):
+        nodes = parse_url(text)
     else:
-        nodes = parse_native("127.0.0.1", authority is not None)
+        nodes = parse_native(variable("KATHIKON_NODES", environment) or "127.0.0.1", authority is not None)
     if timeout is None:
-        text = environment.get("KATHIKON_TIMEOUT")
+        text = variable("KATHIKON_TIMEOUT", environment)
         timeout = parse_duration(text, "KATHIKON_TIMEOUT") if text else TIMEOUT
     tls = TlsFiles(authority, certificate, key) if any(node.tls for node in nodes) else None
-    return Settings(nodes, seconds(timeout, "timeout"), tls, (authority, certificate, key), named, Secret(token, token_file, environment))
+    return Settings(nodes, seconds(timeout, "timeout"), tls, (authority, certificate, key), bool(url), Secret(token, token_file, environment))

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from kathikon import Invalid
 from kathikon.settings import Node, milliseconds, parse_duration, parse_url, seconds, settings
+from kathikon.text import variable
 
 
 class UrlTest(unittest.TestCase):
@@ -51,20 +52,41 @@ class TypedTest(unittest.TestCase):
     """As people, editors and Windows write them."""
 
     def test_addresses_are_a_list_however_they_are_parted(self):
-        for text in ("a,b:7700", "a, b:7700,", " a;b:7700\r", '"a b:7700"', "\ufeffa ; b:7700\u00a0"):
+        for text in ("a,b:7700", "a, b:7700,", " a;b:7700\r", '"a b:7700"', "\ufeffa ; b:7700\n"):
             with self.subTest(text):
                 self.assertEqual(settings(environment={"KATHIKON_NODES": text}).nodes, (Node("a", 7680), Node("b", 7780)))
-        self.assertEqual(settings(environment={"KATHIKON_URL": "“http://a:1”", "KATHIKON_TIMEOUT": "2 min\r"}).timeout, 120)
+        self.assertEqual(settings(environment={"KATHIKON_URL": "'http://a:1'", "KATHIKON_TIMEOUT": "2 min\r"}).timeout, 120)
 
     def test_a_token_is_found_in_what_others_write(self):
         with tempfile.TemporaryDirectory() as folder:
             file = Path(folder) / "token"
             for text in ('"kth_a"', "KATHIKON_TOKEN=kth_a\n", "export KATHIKON_TOKEN='kth_a'\r\n", "\ufeffkth_a"):
-                for encoding in ("utf-8", "utf-16"):
-                    with self.subTest(text, encoding=encoding):
-                        file.write_bytes(text.encode(encoding))
-                        secret = settings(environment={"KATHIKON_TOKEN_FILE": f"{file}\r"}).secret
-                        self.assertEqual(secret.headers(), {"Authorization": "Bearer kth_a"})
+                with self.subTest(text):
+                    file.write_bytes(text.encode())
+                    secret = settings(environment={"KATHIKON_TOKEN_FILE": f"{file}\r"}).secret
+                    self.assertEqual(secret.headers(), {"Authorization": "Bearer kth_a"})
+
+    def test_a_token_file_must_be_utf_8(self):
+        with tempfile.NamedTemporaryFile() as file:
+            for encoding, cause in ("utf-16", "is UTF-16"), ("utf-16-le", "contains a zero byte"), ("latin-1", "is not valid UTF-8"):
+                Path(file.name).write_bytes("kth_é".encode(encoding))
+                self.assertRaisesRegex(Invalid, f"^{file.name} {cause}", settings, token_file=file.name, environment={})
+
+    def test_a_setting_loses_only_its_padding_and_one_pair_of_quotes(self):
+        wanted = {"\ufeff \t' a '\r\n\v\f": "a", "\"'a'\"": "'a'", "\"a'": "\"a'", '"': '"', "é\u00a0“à": "é\u00a0“à", ' "" ': None}
+        self.assertEqual({text: variable("A", {"A": text}) for text in wanted}, wanted)
+
+    def test_every_setting_rejects_a_stray_character(self):
+        causes = {"“a”": "starts with the typographic quote U\\+201C; remove it$", "'a\u200b'": "ends with the invisible character U\\+200B",
+                  "\ufeff\ufeffa": "starts with the invisible character U\\+FEFF", "caf\udce9": "is not valid UTF-8"}
+        for name in "URL", "NODES", "TIMEOUT", "TOKEN", "TOKEN_FILE", "USER_TOKEN", "TLS_CA", "TLS_CERT", "TLS_KEY":
+            for text, cause in causes.items():
+                self.assertRaisesRegex(Invalid, f"^KATHIKON_{name} {cause}", settings, environment={f"KATHIKON_{name}": text})
+        self.assertRaisesRegex(Invalid, "^url starts with", settings, "“a”", environment={})
+
+    def test_an_unused_variable_is_not_checked(self):
+        unused = {"KATHIKON_GROUP": "«a»", "KATHIKON_URL": "“a”", "KATHIKON_TOKEN": "“a”"}  # `kathikon work` sets the job's group
+        self.assertEqual(settings("b", token="kth_b", environment=unused).nodes, (Node("b", 7680),))
 
 
 class CertificateTest(unittest.TestCase):

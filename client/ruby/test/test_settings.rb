@@ -17,8 +17,36 @@ class SettingsTest < Minitest::Test
   end
 
   def test_settings_are_read_as_nodes_read_them
-    assert_equal ["a:1"], of({ "KATHIKON_URL" => " “http://a:1/” \n" }).nodes.map(&:to_s)
+    assert_equal ["a:1"], of({ "KATHIKON_URL" => " 'http://a:1/' \n" }).nodes.map(&:to_s)
     assert_equal [0.5, 120.0, 10.0], ["500ms", "'2 m'", ""].map { |text| of({ "KATHIKON_TIMEOUT" => text }).timeout }
+  end
+
+  def test_a_setting_loses_only_its_padding_and_one_pair_of_quotes
+    wanted = { "\ufeff \t' a '\r\n\v\f" => "a", %("'a'") => "'a'", %("a') => %("a'), '"' => '"', "é\u00a0“à" => "é\u00a0“à", ' "" ' => nil }
+    assert_equal wanted, (wanted.to_h { |text, _| [text, of({ "KATHIKON_SPOOL" => text.b }).spool] })
+  end
+
+  def test_every_setting_rejects_a_stray_character
+    causes = { "“a”" => "starts with the typographic quote U+201C; remove it", "'a\u200b'" => "ends with the invisible character U+200B; remove it",
+               "\ufeff\ufeffa" => "starts with the invisible character U+FEFF; remove it", "caf\xe9" => "is not valid UTF-8" }
+    %w[URL NODES TIMEOUT TOKEN TOKEN_FILE USER_TOKEN TLS_CA TLS_CERT TLS_KEY SPOOL].product(causes.to_a) do |name, (text, cause)|
+      assert_equal "KATHIKON_#{name} #{cause}", assert_raises(Kathikon::Invalid) { of({ "KATHIKON_#{name}" => text }) }.message
+    end
+    assert_match(/\Aurl starts with/, assert_raises(Kathikon::Invalid) { of(url: "“a”") }.message)
+  end
+
+  def test_an_unused_variable_is_not_checked
+    unused = { "KATHIKON_GROUP" => "«a»", "KATHIKON_URL" => "“a”", "KATHIKON_TOKEN" => "“a”" } # `kathikon work` sets the job's group
+    assert_equal ["b:7680"], of(unused, url: "b", token: "kth_b").nodes.map(&:to_s)
+  end
+
+  def test_a_token_file_must_be_utf8
+    Tempfile.create do |file|
+      { "UTF-16" => "is UTF-16", "UTF-16LE" => "contains a zero byte", "ISO-8859-1" => "is not valid UTF-8" }.each do |encoding, cause|
+        File.binwrite(file.path, "kth_é".encode(encoding))
+        assert_includes assert_raises(Kathikon::Invalid) { of(token_file: file.path) }.message, "#{file.path} #{cause}"
+      end
+    end
   end
 
   def test_what_is_wrong_is_named_without_a_password

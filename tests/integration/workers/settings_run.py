@@ -22,13 +22,14 @@ class SettingsRun(TokenRun):
         return text
 
     async def enqueue_with(self, variables: dict[str, str]) -> None:
-        """Starts a producer with these variables, and asks it to enqueue one job and to exit."""
+        """Runs a producer with these variables, which enqueues one job and exits."""
         (self.folder / "log").unlink(missing_ok=True)
         self.links[0].seen.clear()
         self.requests.clear()
         self.producer = await self.spawn(self.command, **self.variables | {name: self.filled(text) for name, text in variables.items()})
         self.send("enqueue", self.job())
         self.producer.stdin.close()
+        await asyncio.wait_for(self.producer.wait(), PATIENCE * FACTOR)
 
     async def step_token_file(self, name: str, text: str, encoding: str = "utf-8") -> None:
         path = self.folder / name
@@ -43,7 +44,7 @@ class SettingsRun(TokenRun):
 
     async def step_rejects(self, variables: dict[str, str], *texts: str) -> None:
         await self.enqueue_with(variables)
-        output = await asyncio.wait_for(self.producer.stdout.read(), PATIENCE * FACTOR) + (self.folder / "log").read_bytes()
+        output = await self.producer.stdout.read() + (self.folder / "log").read_bytes()
         for text in map(self.filled, texts):
             expect(text.encode() in output, f"the output lacks {text!r}: {output[-400:]!r}")
         expect(self.placeholders["$TOKEN"].encode() not in output, "the output reveals the access token")

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "json"
+require_relative "text"
 
 module Kathikon
   module Testing
@@ -12,7 +13,7 @@ module Kathikon
 
       # Yields the nodes of a new cluster. Internal to Testing.cluster.
       def self.open(settings)
-        beside = ENV.fetch("KATHIKOND", "").sub(%r{[^/]*\z}, "kathikon")
+        beside = Text.variable("KATHIKOND").to_s.sub(%r{[^/]*\z}, "kathikon")
         IO.popen([File.file?(beside) ? beside : "kathikon", "sandbox", "--json", "--settings", settings], "r+") do |pipe|
           yield new(pipe)
         ensure

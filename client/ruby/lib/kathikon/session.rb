@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "text"
+
 module Kathikon
   # The settings of a worker's sessions. Internal to the package.
   module Session
@@ -16,8 +18,7 @@ module Kathikon
     def self.deploy_wait = milliseconds("KATHIKON_DEPLOY_WAIT_MS", DEPLOY_WAIT_MS, DEPLOY_WAIT_RANGE) / 1000.0
 
     private_class_method def self.milliseconds(name, default, range)
-      text = ENV.fetch(name, "")
-      return default if text.empty?
+      text = Text.variable(name) or return default
       return text.to_i if text.match?(/\A\d+\z/) && range.cover?(text.to_i)
       raise ArgumentError, "#{name} must be a number of milliseconds from #{range.min} to #{range.max}, not #{text.inspect}"
     end

@@ -3,6 +3,7 @@
 require "uri"
 require_relative "cluster"
 require_relative "errors"
+require_relative "text"
 
 module Kathikon
   # Connection settings, read from arguments and then from the environment.
@@ -26,16 +27,14 @@ module Kathikon
     attr_reader :own_spool
 
     def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, spool: nil, environment: ENV)
-      variables = environment.to_h.select { |name, _| name.start_with?("KATHIKON_") }.transform_values { |text| Secret.plain(text) }
-      variables.delete_if { |_, text| text.empty? }
-      @tls = { authority: tls_ca || variables["KATHIKON_TLS_CA"], certificate: tls_cert || variables["KATHIKON_TLS_CERT"],
-               key: tls_key || variables["KATHIKON_TLS_KEY"] }
-      @named, @spool = !url.nil?, spool || variables["KATHIKON_SPOOL"]
+      variable = ->(name) { Text.variable("KATHIKON_#{name}", environment) }
+      @tls = { authority: tls_ca || variable["TLS_CA"], certificate: tls_cert || variable["TLS_CERT"], key: tls_key || variable["TLS_KEY"] }
+      @named, @spool = !url.nil?, spool || variable["SPOOL"]
       @own_spool = @spool if spool || !@named
-      url ||= variables["KATHIKON_URL"]
-      @nodes = url ? nodes_of(url, CLIENT_PORT + HTTP_PORT_OFFSET) : from_client_ports(variables["KATHIKON_NODES"] || "127.0.0.1")
-      @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(variables["KATHIKON_TIMEOUT"])
-      @secret = Secret.new(token, token_file, variables)
+      url = url ? Text.setting("url", url) : variable["URL"]
+      @nodes = url ? nodes_of(url, CLIENT_PORT + HTTP_PORT_OFFSET) : from_client_ports(variable["NODES"] || "127.0.0.1")
+      @timeout = timeout ? Settings.seconds(timeout, "timeout") : duration(variable["TIMEOUT"])
+      @secret = Secret.new(token, token_file, environment)
       unread = @tls.values.compact.find { |file| !File.readable?(file) } if @nodes.any?(&:tls)
       raise Invalid.new("cannot read the TLS file: #{unread}", field: "tls") if unread
       @cluster = Cluster.new(@nodes, @tls)
@@ -86,7 +85,7 @@ module Kathikon
     # Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme uses plain
     # HTTP and defaults to `port`.
     def nodes_of(text, port)
-      nodes = Secret.plain(text).split(/[\s,;]+/).reject(&:empty?).map { |part| node_of(part, port) }
+      nodes = text.split(/[\s,;]+/).reject(&:empty?).map { |part| node_of(part, port) }
       nodes.empty? ? raise(Invalid.new("the URL contains no node address", field: "url")) : nodes
     end
 
@@ -111,25 +110,13 @@ module Kathikon
   # The client's access token, which is sent only in the Authorization header. A token file is read
   # on each request, so the token can be rotated while the program runs.
   class Secret
-    INVISIBLE = "[ \t\r\n\v\f\u00a0\u200b\ufeff]*"
-    QUOTED = /\A#{INVISIBLE}(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’|(.*?))#{INVISIBLE}\z/m.freeze
-
-    # Strips surrounding quotes and invisible characters from a setting, as the node does.
-    def self.plain(text)
-      text = text.to_s.dup.force_encoding(Encoding::UTF_8).scrub("?")
-      found = QUOTED.match(text).captures.compact.first
-      found == text ? text : plain(found)
-    end
+    VARIABLES = %w[KATHIKON_TOKEN KATHIKON_TOKEN_FILE KATHIKON_USER_TOKEN].freeze
+    private_constant :VARIABLES
 
     attr_reader :file
 
     def initialize(token, file, environment)
-      # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
-      # it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. KATHIKON_USER_TOKEN is
-      # read last, so that a command can set its own access token.
-      environment = environment.reject { |name, text| name == "KATHIKON_TOKEN" && text.match?(/\A\d+\z/) }
-      given = { "token" => token, "file" => file, **environment.slice("KATHIKON_TOKEN", "KATHIKON_TOKEN_FILE", "KATHIKON_USER_TOKEN") }
-      @where, @token = given.find { |_, text| text }
+      @where, @token = { "token" => token, "file" => file }.find { |_, text| text } || from_environment(environment)
       @where = @file = Settings.responding(@token, :match?, "token_file", "a String") if @where&.match?(/file/i)
       headers # report an invalid token now, not on first use
     end
@@ -142,7 +129,7 @@ module Kathikon
       return {} unless @token
       text, (known, headers) = @file ? read : @token, @good
       return headers if text == known
-      token = Secret.plain(Secret.plain(text).sub(/\A(export\s+)?[A-Z_]+=/, "")) # accept NAME=token lines
+      token = Text.setting(@where, text).sub(/\A(?:export\s+)?[A-Z_]+=(.*)/m) { Text.setting(@where, Regexp.last_match(1)) } # accept NAME=token
       # Never send text that is not an access token, because it may be an unrelated secret.
       raise Invalid.new("#{@where} does not contain a valid access token", field: "token") unless token.match?(/\Akth[!-~]{1,509}\z/)
       (@good = [text.dup, { "Authorization" => "Bearer #{token}" }.freeze]).last
@@ -158,19 +145,32 @@ module Kathikon
 
     def init_with(coder)
       @where, @file, @token = coder["where"], coder["file"], coder["token"]
-      initialize(nil, nil, ENV.to_h.reject { |_, text| text.empty? }) if @where && !@token
+      initialize(nil, nil, ENV) if @where && !@token
     end
 
     private
 
     # Returns the current value of the environment variable that the token came from, or nil.
-    def variable = @where && ENV[@where]&.then { |text| Secret.plain(text) }
+    def variable = (Text.variable(@where) if VARIABLES.include?(@where))
+
+    # Returns the name and the value of the first variable that is set, or nil.
+    #
+    # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
+    # it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. KATHIKON_USER_TOKEN is
+    # read last, so that a command can set its own access token.
+    def from_environment(environment)
+      VARIABLES.each do |name|
+        text = Text.variable(name, environment) or next
+        return [name, text] unless name == "KATHIKON_TOKEN" && text.match?(/\A\d+\z/)
+      end
+      nil
+    end
 
     def read
       # If the path is really a token, the errors below would reveal it.
       raise Invalid.new("expected the path of a token file, not the access token itself", field: "token_file") if @file.match?(/\Akthn?_/)
       raise Invalid.new("#{@file} is not a regular file", field: "token_file") unless File.file?(@file) # a pipe could be read only once
-      File.read(@file, mode: "rb:BOM|UTF-8")
+      File.binread(@file)
     rescue SystemCallError => e
       raise Invalid.new("#{@file} cannot be read: #{e.message}", field: "token_file")
     end

@@ -30,7 +30,7 @@ module Kathikon
     # - `program`: the path of kathikond. The default is $KATHIKOND, or kathikond from the PATH.
     # - `settings`: extra lines for the node's configuration file.
     # - `timeout`: the seconds to wait for the node to become ready.
-    def node(program: ENV.fetch("KATHIKOND", "kathikond"), settings: "", timeout: 30)
+    def node(program: Text.variable("KATHIKOND") || "kathikond", settings: "", timeout: 30)
       directory = Dir.mktmpdir("kathikon-node-")
       File.write("#{directory}/conf", "election_timeout = 100\n#{settings}\n")
       environment = { **ENV.keys.grep(/\AKATHIKON_/).to_h { |name| [name, nil] }, "PATH" => "#{ENV["PATH"]}:/usr/local/sbin:/usr/sbin" }
@@ -52,9 +52,9 @@ module Kathikon
 
     # Like `node`, but under `kathikon sandbox`, deletes the sandbox's data and uses its nodes and faults instead.
     def sandbox_or_node(&test)
-      return node(&test) if ENV.fetch("KATHIKON_SANDBOX", "").empty?
-      url = ENV.fetch("KATHIKON_URL")
-      reset(URI(ENV.fetch("KATHIKON_SANDBOX")))
+      sandbox = Text.variable("KATHIKON_SANDBOX") or return node(&test)
+      url = Text.setting("KATHIKON_URL", ENV.fetch("KATHIKON_URL"))
+      reset(URI(sandbox))
       redirect(url) { yield url }
     end
 
