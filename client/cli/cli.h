@@ -86,10 +86,7 @@ struct cli_flag {
     int *state; /* Receives a job state. */
     /* Custom parser. Prints an error and returns false if the value is invalid. */
     bool (*take)(const char *text);
-    const char *alias; /* A second name, which cannot be abbreviated, or NULL. */
-    /* The name cannot be abbreviated, so it does not make released abbreviations ambiguous. Set
-     * this for every flag that you add to a released command. */
-    bool is_exact;
+    const char *alias;  /* A second name, or NULL. */
     bool is_repeatable; /* @take collects all values. Otherwise, a lost value is reported. */
 };
 #define CLI_FLAGS_END \

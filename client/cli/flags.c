@@ -28,28 +28,15 @@ static const struct cli_flag *flags_of(const struct cli *cli)
     return cli->command == NULL || cli->command->flags == NULL ? none : cli->command->flags;
 }
 
-static bool is_spelled_out(const struct cli *cli, const char *name)
-{
-    for (int i = 0; i < cli->argc; i++) {
-        const char *text = cli->argv[i];
-        if (strncmp(text, "--", 2) != 0) continue;
-        if (slice_equal(slice_of(text + 2, strcspn(text + 2, "=")), slice_text(name))) return true;
-    }
-    return false;
-}
-
-static size_t options_add(const struct cli *cli, struct option *options, size_t count,
-                          const struct cli_flag *flags, int first)
+static size_t options_add(struct option *options, size_t count, const struct cli_flag *flags,
+                          int first)
 {
     for (; flags->name != NULL; flags++, first++) {
         int has = flags->value == NULL ? no_argument : required_argument;
         KTH_ASSERT(count + 2 <= CLI_FLAGS_MAX);
-        if (!flags->is_exact || is_spelled_out(cli, flags->name)) {
-            options[count++] = (struct option){flags->name, has, NULL, first};
-        }
-        if (flags->alias != NULL && is_spelled_out(cli, flags->alias)) {
-            options[count++] = (struct option){flags->alias, has, NULL, first};
-        }
+        options[count++] = (struct option){flags->name, has, NULL, first};
+        if (flags->alias == NULL) continue;
+        options[count++] = (struct option){flags->alias, has, NULL, first};
     }
     return count;
 }
@@ -63,8 +50,8 @@ static struct flag_parser *parser_new(const struct cli *cli)
         cli_message("out of memory");
         return NULL;
     }
-    size_t count = options_add(cli, parser->options, 0, flags_of(cli), OWN);
-    (void)options_add(cli, parser->options, count, global_flags, GLOBAL);
+    size_t count = options_add(parser->options, 0, flags_of(cli), OWN);
+    (void)options_add(parser->options, count, global_flags, GLOBAL);
     parser->argv[0] = name;
     memcpy(parser->argv + 1, cli->argv, (size_t)cli->argc * sizeof(char *));
     optind = 0; /* Resets getopt. */
@@ -204,6 +191,18 @@ static void print_suggestion(const struct cli *cli, const char *text)
     }
 }
 
+/* Prints an error and returns true if getopt has just matched @option by a prefix of its name. Any
+ * new flag could change the meaning of such an abbreviation. */
+static bool is_abbreviated(const struct cli *cli, char *const *argv, const struct option *option)
+{
+    const char *text = argv[optarg == argv[optind - 1] ? optind - 2 : optind - 1];
+    size_t size = strcspn(text, "=");
+    if (size == strlen("--") + strlen(option->name)) return false;
+    cli_message("unrecognized option '%.*s'", (int)size, text);
+    print_suggestion(cli, text);
+    return true;
+}
+
 bool cli_flags(struct cli *cli)
 {
     /* While the command name is not known yet, '+' makes getopt stop at the first argument that is
@@ -212,10 +211,15 @@ bool cli_flags(struct cli *cli)
     struct flag_parser *parser = parser_new(cli);
     bool good = parser != NULL;
     while (good) {
+        int found = -1;
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
-        int key = getopt_long(cli->argc + 1, parser->argv, letters, parser->options, NULL);
+        int key = getopt_long(cli->argc + 1, parser->argv, letters, parser->options, &found);
         if (key == -1) break;
-        if (key == '?' && optopt == 0) print_suggestion(cli, parser->argv[optind - 1]);
+        if (key >= OWN && is_abbreviated(cli, parser->argv, &parser->options[found])) {
+            key = '?';
+        } else if (key == '?' && optopt == 0) {
+            print_suggestion(cli, parser->argv[optind - 1]);
+        }
         if (key == '?' && optopt < OWN && cli->command == &command_sandbox) {
             cli_message("put -- in front of a command, as in kathikon sandbox -- pytest -q");
         }

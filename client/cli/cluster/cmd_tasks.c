@@ -76,7 +76,7 @@ static const struct cli_flag flags[] = {
     {"period", "DURATION", "the period to show, from 1m to 24h (default: 1h)",
      .ms = {INTO(given.period_ms), TASKS_PERIOD_MS_MIN, TASKS_PERIOD_MS_MAX}},
     {"queue", "NAME", "only the runs in this queue", .text = &given.queue},
-    {"task", "NAME", "only this task", .text = &given.task, .is_exact = true},
+    {"task", "NAME", "only this task", .text = &given.task},
     CLI_FLAGS_END};
 
 static int tasks_run(struct cli *cli)

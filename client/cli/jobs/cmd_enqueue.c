@@ -78,8 +78,7 @@ static bool expires_at_parse(const char *text)
 }
 
 static const struct cli_flag flags[] = {
-    {"task", "NAME", "the task name, instead of the argument TASK", .text = &given.task,
-     .is_exact = true},
+    {"task", "NAME", "the task name, instead of the argument TASK", .text = &given.task},
     JOB_FLAGS,
     {"args-file", "FILE", "read the arguments from a file (- for stdin)", .text = &given.args_file},
     {"in", "DURATION", "delay the job by this duration",

@@ -21,12 +21,11 @@ static struct {
 
 static const struct cli_flag flags[] = {
     {"args", "TEXT", "corrected arguments, which replace all of the job's arguments",
-     .text = &given.args, .is_exact = true},
+     .text = &given.args},
     {"args-file", "FILE", "read the corrected arguments from a file (- for stdin)",
-     .text = &given.args_file, .is_exact = true},
-    {"queue", "NAME", "queue of the copy (default: the job's current queue)", .text = &given.queue,
-     .is_exact = true},
-    {"id", "ID", "id of the copy, used as an idempotency key", .id = &given.id, .is_exact = true},
+     .text = &given.args_file},
+    {"queue", "NAME", "queue of the copy (default: the job's current queue)", .text = &given.queue},
+    {"id", "ID", "id of the copy, used as an idempotency key", .id = &given.id},
     CLI_FLAGS_END};
 
 /* A new job, with the memory for its strings. */

@@ -25,7 +25,7 @@ extern struct rule_flags rule_flags;
     {"dead-letter-after", "N", "move a job after this many failed attempts (0: never)",       \
      .number = {INTO(rule_flags.dead_letter_after), 0, UINT16_MAX}},                         \
     {"visibility-timeout", "DURATION", "how long a received SQS message stays hidden",        \
-     .ms = {INTO(rule_flags.visibility_ms), 0, SQS_VISIBILITY_S_MAX * 1000ull}, .is_exact = true}
+     .ms = {INTO(rule_flags.visibility_ms), 0, SQS_VISIBILITY_S_MAX * 1000ull}}
 /* clang-format on */
 
 /* Returns the KTH_RULE_ bits of the flags that were given. */

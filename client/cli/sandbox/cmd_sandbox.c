@@ -163,11 +163,11 @@ static bool faults_parse(const char *text)
 
 static const struct cli_flag flags[] = {
     {"faults", "LIST", "commands to run at startup, separated by commas", .take = faults_parse,
-     .is_exact = true, .is_repeatable = true},
+     .is_repeatable = true},
     {"port", "PORT", "use fixed ports: PORT for clients, PORT+80 for HTTP, PORT+90 for control",
-     .number = {INTO(options.port), 1, UINT16_MAX - SANDBOX_CONTROL_OFFSET}, .is_exact = true},
+     .number = {INTO(options.port), 1, UINT16_MAX - SANDBOX_CONTROL_OFFSET}},
     {"listen", "HOST", "also open the HTTP and control ports on this address; requires --port",
-     .text = &options.host, .is_exact = true},
+     .text = &options.host},
     {"settings", "TEXT", "extra lines for each node's configuration file",
      .text = &options.settings},
     CLI_FLAGS_END};

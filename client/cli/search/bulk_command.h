@@ -6,10 +6,10 @@
 #include "client/cli/search/bulk_action.h"
 
 /* The rows for a command's flag table. @states describes the command's default states. */
-#define BULK_FLAGS(states)                                                                \
-    FILTER_FLAGS(states),                                                                 \
-    {                                                                                     \
-        "dry-run", .help = "only count the jobs that match the filters", .is_exact = true \
+#define BULK_FLAGS(states)                                              \
+    FILTER_FLAGS(states),                                               \
+    {                                                                   \
+        "dry-run", .help = "only count the jobs that match the filters" \
     }
 
 #define BULK_HELP                                                                 \

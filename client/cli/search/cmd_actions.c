@@ -74,8 +74,7 @@ const struct cli_command command_cancel = {
 
 static const struct cli_flag retry_flags[] = {
     {"keep-attempts", .help = "keep the attempt count instead of resetting it to 0"},
-    {"keep-going", .help = "continue after a rejected id; the ID - reads ids from stdin",
-     .is_exact = true},
+    {"keep-going", .help = "continue after a rejected id; the ID - reads ids from stdin"},
     BULK_FLAGS("discarded"),
     CLI_FLAGS_END};
 

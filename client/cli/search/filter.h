@@ -27,9 +27,9 @@ extern struct filter_flags {
 } filter_flags;
 
 /* filter_read() rejects a repeated flag, so is_repeatable turns off the parser's warning. */
-#define FILTER_FLAG(name, ...)                                                           \
-    {                                                                                    \
-        __VA_ARGS__, .text = &filter_flags.name, .is_exact = true, .is_repeatable = true \
+#define FILTER_FLAG(name, ...)                                         \
+    {                                                                  \
+        __VA_ARGS__, .text = &filter_flags.name, .is_repeatable = true \
     }
 
 /* The rows for a command's flag table. @states describes the command's default states. */

@@ -38,7 +38,7 @@ static const char *token_to;
     {"expires", "DURATION", "expire the access token after this duration, such as 30d", \
      .ms = {INTO(expires_ms), EXPIRES_MS_MIN, EXPIRES_MS_MAX}},                         \
         {"token-to", "FILE", "write a new access token to this file instead of stdout", \
-         .text = &token_to, .is_exact = true},                                          \
+         .text = &token_to},                                                            \
     {                                                                                   \
         "token-from", "FILE", "use the access token in this file (- for stdin)",        \
             .text = &token_from                                                         \

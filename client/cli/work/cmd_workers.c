@@ -155,8 +155,7 @@ static int workers_run(struct cli *cli)
 }
 
 static const struct cli_flag flags[] = {
-    {"queues", .help = "show all queues of each worker, even in a pipe or a narrow terminal",
-     .is_exact = true},
+    {"queues", .help = "show all queues of each worker, even in a pipe or a narrow terminal"},
     PAGE_LIMIT_FLAG,
     PAGE_CURSOR_FLAG,
     CLI_FLAGS_END};

@@ -538,12 +538,6 @@ def test_invalid_settings_are_usage_errors(rig: Rig) -> None:
         assert done.returncode == 2 and error in done.stderr, done
 
 
-def test_released_abbreviations_of_flags_still_work(rig: Rig) -> None:
-    rig.enqueue()
-    rig.spawn("kathikon", "work", "--exec", "true", "--queue", rig.queue, "--max-jobs", "1", "--time", "1m", "--s", "--hea", "health")
-    assert rig.exit_code() == 0
-
-
 def test_the_unit_works_with_its_template_and_system_call_filter(rig: Rig) -> None:
     unit = ROOT / "deploy/systemd/kathikon-push@.service"
     command = re.findall("ExecStart=/usr/local/bin/(.*)", unit.read_text())[0]

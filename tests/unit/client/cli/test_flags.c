@@ -1,5 +1,4 @@
-/* test_flags.c - Tests abbreviated, aliased and repeated flags, and rates. Runs in the root of the source
- * tree. */
+/* test_flags.c - Tests abbreviated, aliased and repeated flags, and rates. */
 #include <stdio.h>
 #include <string.h>
 
@@ -30,86 +29,28 @@ static bool parse(const struct cli_command *command, const char *line, struct cl
     return cli_flags(cli) || cli->help;
 }
 
-/* Checks that the first @size bytes of @name select that flag. The command's own flags are parsed
- * without their values. */
-static void expect_selects(const struct cli_command *command, const char *name, int size)
-{
-    struct cli_flag flags[WORDS_MAX] = {CLI_FLAGS_END};
-    const struct cli_command bare = {.name = command->name, .flags = flags};
-    uint64_t expected = 0;
-    for (size_t i = 0; command->flags != NULL && command->flags[i].name != NULL; i++) {
-        const struct cli_flag *flag = &command->flags[i];
-        flags[i] = (struct cli_flag){flag->name, .alias = flag->alias, .is_exact = flag->is_exact};
-        if (strcmp(flag->name, name) == 0) expected = (uint64_t)1 << i;
-    }
-    struct cli cli;
-    char line[64];
-    (void)snprintf(line, sizeof(line), "--%.*s %s", size, name,
-                   strcmp(name, "color") == 0 ? "never" : "1s");
-    if (!parse(&bare, line, &cli) || cli.given != expected) {
-        fail_msg("%s --%.*s no longer means --%s; set is_exact on the new flag, or rename it",
-                 command->name, size, name, name);
-    }
-}
-
-/* Checks every unambiguous prefix of the flags in @names, and returns the number of prefixes. */
-static int expect_abbreviations(const struct cli_command *command, char **names, int count)
-{
-    int checked = 0;
-    for (int i = 0; i < count; i++) {
-        for (size_t size = 1; size <= strlen(names[i]); size++) {
-            int matches = 0;
-            for (int j = 0; j < count; j++) {
-                matches += strncmp(names[i], names[j], size) == 0;
-            }
-            if (matches > 1 && names[i][size] != '\0') continue;
-            expect_selects(command, names[i], (int)size);
-            checked++;
-        }
-    }
-    return checked;
-}
-
-TEST(every_released_abbreviation_keeps_its_meaning)
-{
-    char line[512];
-    int checked = 0;
-    FILE *file = fopen("tests/releases/cli_flags.txt", "re");
-    assert_non_null(file);
-    while (fgets(line, sizeof(line), file) != NULL) {
-        char names[1024];
-        char *words[WORDS_MAX];
-        int used = 0;
-        if (line[0] == '#') continue;
-        size_t colon = strcspn(line, ":");
-        (void)snprintf(names, sizeof(names),
-                       "%s nodes token-file timeout json yes color help version", line + colon + 1);
-        line[colon] = '\0';
-        const struct cli_command *command = commands_find(split(line, words), words, &used);
-        assert_non_null(command);
-        checked += expect_abbreviations(command, words, split(names, words));
-    }
-    (void)fclose(file);
-    assert_true(checked > 3000);
-}
-
 static const char *task;
 static const struct cli_flag sample_flags[] = {{"worker", "NAME", .text = &task, .alias = "task"},
                                                {"tag", "TAG", .is_repeatable = true},
-                                               {"wait", .is_exact = true},
+                                               {.name = "wait"},
                                                CLI_FLAGS_END};
 static const struct cli_command sample = {"sample", "", "", sample_flags, NULL};
 
-TEST(an_alias_and_an_exact_flag_must_be_spelled_out)
+TEST(only_the_whole_name_or_alias_selects_a_flag)
 {
     struct cli cli;
     assert_true(parse(&sample, "--task=mail --wait", &cli));
     assert_string_equal(task, "mail");
     assert_true(cli_given(&cli, "worker") && cli_given(&cli, "wait"));
-    assert_true(parse(&sample, "--ta red --w sms", &cli));
-    assert_string_equal(task, "sms");
-    assert_true(cli_given(&cli, "tag"));
-    assert_false(parse(&sample, "--wai", &cli));
+    assert_true(parse(&sample, "first --worker --wor second --tag=a -- --wai", &cli));
+    assert_string_equal(task, "--wor");
+    assert_int_equal(cli.argc, 3);
+    static const char *const abbreviated[] = {"--wai",     "--wor sms",   "first --wor=sms",
+                                              "--tas sms", "--ta red",    "--wait --wai",
+                                              "--js",      "--node a:1"};
+    for (size_t i = 0; i < sizeof(abbreviated) / sizeof(abbreviated[0]); i++) {
+        assert_false(parse(&sample, abbreviated[i], &cli));
+    }
 }
 
 TEST(a_command_can_reject_a_repeated_flag)
