@@ -24,7 +24,7 @@ expect_messages 0
 expect_json ".after == [\"$first\", \"$second\"]" show "$(cat out)"
 run 2 enqueue last --after "$first" --after "$(seq -s , -f %032g 64)"
 expect_text err 'at most 64 dependencies'
-run 0 --timeout 1h enqueue task --queue a --que b --queue=c --timeout 9m
+run 0 --timeout 1h enqueue task --queue a --queue b --queue=c --timeout 9m
 expect_messages 2
 expect_text err '--queue was given more than once'
 expect_text err '--timeout was given more than once'

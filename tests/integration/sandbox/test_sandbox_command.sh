@@ -7,7 +7,7 @@ cd "$scratch" || exit 1
 export TMPDIR=$scratch/temporary PATH=$build:$PATH KATHIKON_TIMEOUT=$((30 * factor))s
 unset KATHIKOND
 mkdir "$TMPDIR" || exit 1
-sandbox=(env "$mark=1" "$kathikon" sandbox --set "election_timeout = $((250 + 250 * factor))")
+sandbox=(env "$mark=1" "$kathikon" sandbox --settings "election_timeout = $((250 + 250 * factor))")
 
 is_clean() { [ -z "$(marked)$(ls -A "$TMPDIR")" ]; }
 

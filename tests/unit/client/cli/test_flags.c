@@ -45,8 +45,8 @@ TEST(only_the_whole_name_or_alias_selects_a_flag)
     assert_true(parse(&sample, "first --worker --wor second --tag=a -- --wai", &cli));
     assert_string_equal(task, "--wor");
     assert_int_equal(cli.argc, 3);
-    static const char *const abbreviated[] = {"--wai",     "--wor sms",   "first --wor=sms",
-                                              "--tas sms", "--ta red",    "--wait --wai",
+    static const char *const abbreviated[] = {"--wai",     "--wor sms", "first --wor=sms",
+                                              "--tas sms", "--ta red",  "--wait --wai",
                                               "--js",      "--node a:1"};
     for (size_t i = 0; i < sizeof(abbreviated) / sizeof(abbreviated[0]); i++) {
         assert_false(parse(&sample, abbreviated[i], &cli));
