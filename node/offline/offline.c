@@ -114,8 +114,7 @@ static void print_state(const struct verified *found)
 {
     char when[LOG_TIME_SIZE];
     offline_time_text(found->wall_ms, when);
-    /* Scripts for release 0.3.0 look for the first verdict, and later scripts for the second. */
-    (void)printf("state     of %s, %llu KiB in memory, digest %016llx\nsound\nintact\n", when,
+    (void)printf("state     of %s, %llu KiB in memory, digest %016llx\nintact\n", when,
                  LL(found->state_bytes / 1024), LL(found->digest));
 }
 

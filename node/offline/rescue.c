@@ -212,14 +212,12 @@ static void explain(const struct config *config, const struct identity *identity
         "kathikond: nothing was changed. Use forced recovery only if a majority of voters is\n"
         "permanently lost.\n"
         "Node %llu of cluster %016llx would become a new single-node cluster. Its log goes\n"
-        /* Scripts written from the runbook of 0.3.0 look for a line that starts like this. */
         "up to entry %llu of term %llu, and the last change was at %s.\n"
         "Jobs acknowledged after that point will be lost, and earlier jobs may run again.\n",
         (unsigned long long)config->node_id, (unsigned long long)identity->cluster_id,
         (unsigned long long)end->index, (unsigned long long)end->term, when);
     if (config->json) return; /* A script has its own next steps. */
     (void)fputs(
-        /* The Helm chart of 0.4.0 cuts the report at the line that starts like this. */
         "Compare this report on all surviving nodes. Choose the node with the highest term and,\n"
         "among those, the highest entry. The other nodes must not run with their old data: run\n"
         "kathikond --rejoin on each, then kathikon cluster add.\n"
@@ -259,7 +257,6 @@ static bool verify_or_warn(struct offline_disk *dir, const struct identity *iden
     drop_repair_advice(&err);
     (void)fprintf(
         stderr,
-        /* Scripts written from the runbook of 0.4.0 look for "failed verification". */
         "kathikond: warning: the data of node %llu failed verification: %s.\n"
         "A recovered cluster cannot repair its data from the old nodes, and a job with damaged\n"
         "args cannot run. Prefer a surviving node that has the same term and entry but prints no\n"

@@ -2689,7 +2689,7 @@ components:
       description: The body is optional
       content:
         application/json:
-          schema: {type: object, properties: {reason: {$ref: '#/components/schemas/PauseReason'}}}
+          schema: {type: object, additionalProperties: false, properties: {reason: {$ref: '#/components/schemas/PauseReason'}}}
           example: {reason: the mail server moves}
     QueuesToPause:
       required: true

@@ -172,8 +172,7 @@ void queue_pause(struct api_request *request)
 {
     static const char *const keys[] = {"reason"};
     struct fields fields;
-    /* Ignore unknown keys, because releases up to 0.2 ignored the whole body. */
-    fields_init_shown(&fields, request->body, keys, 1, &request->texts);
+    fields_init(&fields, request->body, keys, 1, &request->texts);
     const struct command_queue_pause pause = {
         .queue = request->names[0], .reason = field_text(&fields, 0, KTH_PAUSE_REASON_MAX)};
     if (api_reject_if_invalid(request, &fields.fault)) return;

@@ -117,9 +117,7 @@ enum credentials credentials_read(const struct credentials_head *head, struct to
                     (basic != NULL && parse_basic(slice_text(basic), token_out));
         return good ? CREDENTIALS_HEADER : CREDENTIALS_BAD;
     }
-    if (head->cookie == NULL) return CREDENTIALS_NONE;
-    bool is_in = join_halves(credentials_half(head), head->page, token_out) ||
-                 parse_token(find_cookie(head->cookie, cookie_name(head->is_encrypted)), token_out);
+    bool is_in = join_halves(credentials_half(head), head->page, token_out);
     return is_in ? CREDENTIALS_COOKIE : CREDENTIALS_NONE;
 }
 

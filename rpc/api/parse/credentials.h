@@ -30,8 +30,7 @@ struct credentials_head {
 };
 #define CREDENTIALS_PAGE "Kathikon-Session"
 
-/* Extracts the access token and returns where it was found. Also accepts a cookie that holds a
- * whole token, as set by releases up to 0.2.0. */
+/* Extracts the access token and returns where it was found. */
 enum credentials credentials_read(const struct credentials_head *head, struct token *token_out);
 
 #define CREDENTIALS_HALF_SIZE (2 * SECRET_RANDOM_MAX + 1u) /* Hex digits and a zero byte. */

@@ -144,7 +144,7 @@ passed 'a new cluster of three begins with the backup, while the old one goes on
 # ---- Verifying whole data directories ----
 stop_node fresh/1
 "$kathikond" --verify "$scratch/fresh/1" >"$scratch/out" || fail 'verify a folder'
-grep -vE '^(node|term|snapshot|log|state|sound|intact)' "$scratch/out" && fail 'scripts for earlier releases do not expect this line'
+grep -vE '^(node|term|snapshot|log|state|intact)' "$scratch/out" && fail 'the report has an unexpected line'
 expect_text "$scratch/out" intact
 "$kathikond" --verify "$scratch/fresh/2" >"$scratch/out" 2>&1 && fail 'a folder in use was read'
 expect_text "$scratch/out" 'in use'

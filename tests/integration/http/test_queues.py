@@ -65,7 +65,7 @@ class QueuesTest(ApiTest):
         self.assertEqual((pause["reason"], pause["by"]), ("the mail server moves", ""))
         self.good(post(self.path + "/pause", {"reason": "the mail server moves"}))
         self.assertEqual(self.good(get(self.path))["pause"], pause)  # the same request again
-        self.good(post(self.path + "/pause", {"reason": "the mail server moves", "ticket": 4711}))  # as 0.2 took it
+        self.refused(post(self.path + "/pause", {"reason": "the mail server moves", "ticket": 4711}), 400, "invalid")
         self.good(post("/v1/queues/pause", {"queues": [self.queue], "reason": "x" * 200}))
         self.assertEqual(self.good(get(self.path))["pause"]["reason"], "x" * 200)
         self.assertNotIn("pause", self.good(post(self.path + "/resume")))

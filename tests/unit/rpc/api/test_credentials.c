@@ -10,11 +10,15 @@
 
 #define TOKEN "kth_000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 
+/* The dashboard's halves of the token "kth_1", whose XOR is that token. */
+#define HALF "6b74685f31"
+#define PAGE "0000000000"
+
 static void expect(const char *authorization, const char *cookie, bool is_encrypted,
                    enum credentials wanted, const char *wanted_token)
 {
     struct token token;
-    const struct credentials_head head = {authorization, cookie, NULL, is_encrypted};
+    const struct credentials_head head = {authorization, cookie, PAGE, is_encrypted};
     enum credentials shown = credentials_read(&head, &token);
     if (shown != wanted) fail_msg("%d, not %d: %s, %s", shown, wanted, authorization, cookie);
     if (shown == CREDENTIALS_BAD) return;
@@ -56,23 +60,24 @@ TEST(a_header_without_a_token_is_not_taken_for_none)
 
 TEST(a_browser_shows_its_cookie_among_others)
 {
-    expect(NULL, "kathikon=" TOKEN, false, CREDENTIALS_COOKIE, TOKEN);
-    expect(NULL, "a=1; kathikon=" TOKEN "; b=2", false, CREDENTIALS_COOKIE, TOKEN);
-    expect(NULL, "__Host-kathikon=" TOKEN, true, CREDENTIALS_COOKIE, TOKEN);
-    expect("Bearer kth_1", "kathikon=" TOKEN, false, CREDENTIALS_HEADER, "kth_1");
+    expect(NULL, "kathikon=" HALF, false, CREDENTIALS_COOKIE, "kth_1");
+    expect(NULL, "a=1; kathikon=" HALF "; b=2", false, CREDENTIALS_COOKIE, "kth_1");
+    expect(NULL, "__Host-kathikon=" HALF, true, CREDENTIALS_COOKIE, "kth_1");
+    expect("Bearer kth_2", "kathikon=" HALF, false, CREDENTIALS_HEADER, "kth_2");
 }
 
 TEST(what_others_keep_in_cookies_is_passed_over)
 {
     static const char *const others[] = {
-        "",          "kathikon",           "kathikon=",        "kathikon=1",
-        "a=1; b=2;", "my-kathikon=" TOKEN, "kathikon2=" TOKEN, "__Host-kathikon=" TOKEN,
-        ";;; ",      "a=kathikon=" TOKEN,  "Kathikon=" TOKEN,
+        "",          "kathikon",          "kathikon=",       "kathikon=1",
+        "a=1; b=2;", "my-kathikon=" HALF, "kathikon2=" HALF, "__Host-kathikon=" HALF,
+        ";;; ",      "a=kathikon=" HALF,  "Kathikon=" HALF,
     };
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         expect(NULL, others[i], false, CREDENTIALS_NONE, "");
     }
-    expect(NULL, "kathikon=" TOKEN, true, CREDENTIALS_NONE, "");
+    expect(NULL, "kathikon=" HALF, true, CREDENTIALS_NONE, "");
+    expect(NULL, "kathikon=" TOKEN, false, CREDENTIALS_NONE, "");
 }
 
 TEST(the_cookie_is_for_this_host_alone)
