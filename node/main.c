@@ -94,6 +94,18 @@ static enum node_exit check(void)
     return NODE_EXIT_CONFIG;
 }
 
+/* Prints the settings for --check-config if each of them is valid, although they conflict or are
+ * incomplete. kathikon-setup reads partial files this way. */
+static void print_rejected_settings(void)
+{
+    struct error ignored;
+    if (config_read(process.argc, process.argv, environ, &process.config, &ignored) == KTH_OK &&
+        process.config.mode == CONFIG_CHECK) {
+        config_print(&process.config, stdout);
+        (void)fflush(stdout);
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct error err;
@@ -104,6 +116,7 @@ int main(int argc, char **argv)
     memory_exhausted_hook = on_memory_exhausted;
     enum kth_status status = config_load(argc, argv, environ, &process.config, &err);
     if (status != KTH_OK) {
+        print_rejected_settings();
         (void)fprintf(stderr, "%skathikond: %s\n", log_priority(STDERR_FILENO, LOG_LEVEL_ERROR),
                       err.text);
         return (int)exit_of(status);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/cli/global_settings.h"
+#include "rpc/json/user_input.h"
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
 /* Returns the access token in KATHIKON_TOKEN, or NULL if there is none. A value that starts with a
@@ -10,8 +11,8 @@
 static const char *user_token(void)
 {
     const char *token = getenv("KATHIKON_TOKEN");
-    if (token == NULL || token[0] == '\0') return NULL;
-    return token[0] < '0' || token[0] > '9' ? token : NULL;
+    struct slice plain = user_input_plain(slice_text(token == NULL ? "" : token));
+    return plain.size > 0 && (plain.data[0] < '0' || plain.data[0] > '9') ? token : NULL;
 }
 
 /* The path is stored in KATHIKON_TOKEN_FILE, so that every client handle and every command started

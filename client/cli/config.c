@@ -14,6 +14,7 @@
 #include "client/cli/service_log.h"
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/suggest.h"
+#include "rpc/client/values/variable.h"
 #include "rpc/json/config/config_line.h"
 #include "rpc/json/user_input.h"
 
@@ -30,17 +31,6 @@ static const struct {
 };
 
 #define KEYS (sizeof(keys) / sizeof(keys[0]))
-
-/* Strips a matching pair of quotes from @value, as a shell would, and returns the result. */
-static char *unquoted(char *value)
-{
-    size_t size = strlen(value);
-    if (size < 2 || (value[0] != '"' && value[0] != '\'') || value[size - 1] != value[0]) {
-        return value;
-    }
-    value[size - 1] = '\0';
-    return value + 1;
-}
 
 static const char *key_unknown(const char *key)
 {
@@ -60,14 +50,12 @@ static const char *key_unknown(const char *key)
     return message;
 }
 
-/* Strips typographic quotes and invisible characters from @value, as a node would, and returns the
- * result. */
-static char *plain(char *value)
+/* Returns the part @value of the string @text, as a string. */
+static char *terminated(char *text, struct slice value)
 {
-    struct slice text = user_input_plain(slice_text(value));
-    value += (const char *)text.data - value;
-    value[text.size] = '\0';
-    return value;
+    text += (const char *)value.data - text;
+    text[value.size] = '\0';
+    return text;
 }
 
 /* Returns why @value is invalid for @key, or NULL if it is valid. */
@@ -97,10 +85,14 @@ const char *config_apply_line(struct cli *cli, char *line)
     if (parsed.kind != CONFIG_LINE_SETTING) return CONFIG_LINE_ERROR;
     if (parsed.cli_key < 0) return key_unknown(parsed.key);
     enum cli_global key = keys[parsed.cli_key].key;
-    char *value = unquoted(parsed.value);
-    if (key != CLI_GLOBAL_NODES && (key != CLI_GLOBAL_TOKEN_FILE || access(value, F_OK) != 0)) {
-        value = plain(value);
+    static char message[128]; /* The CLI is single-threaded. */
+    char stray[USER_INPUT_WHY_SIZE];
+    struct slice plain;
+    if (!user_input_setting(slice_text(parsed.value), &plain, stray)) {
+        (void)snprintf(message, sizeof(message), "%s %s", keys[parsed.cli_key].name, stray);
+        return message;
     }
+    char *value = terminated(parsed.value, plain);
     if (key == CLI_GLOBAL_NODES) {
         (void)snprintf(cli->config_nodes, sizeof(cli->config_nodes), "%s", value);
         value = cli->config_nodes;
@@ -113,9 +105,8 @@ const char *config_apply_line(struct cli *cli, char *line)
     return why;
 }
 
-/* Returns true if one of @lines starts with a key that marks a node's configuration, followed by
- * one of @separators or by nothing. */
-static bool has_node_setting(const struct buffer *lines, const char *separators)
+/* Returns true if one of @lines starts with a key that marks a node's configuration. */
+static bool has_node_setting(const struct buffer *lines)
 {
     static const char *const marks[] = {"data", "node_id", "members", "join", "listen_client"};
     for (size_t at = 0; at < lines->size;) {
@@ -123,7 +114,7 @@ static bool has_node_setting(const struct buffer *lines, const char *separators)
         at += strlen(line) + 1;
         if (strlen(line) >= LINE_BYTES) continue;
         line += strspn(line, " \t");
-        size_t size = strcspn(line, separators);
+        size_t size = strcspn(line, " \t=:");
         for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
             if (size == strlen(marks[i]) && strncasecmp(line, marks[i], size) == 0) return true;
         }
@@ -144,18 +135,15 @@ static struct config_line parse_copy(struct slice line, char copy[LINE_BYTES])
 static const char *line_warning(struct slice line)
 {
     char copy[LINE_BYTES];
-    line = user_input_bare(line);
+    line = user_input_trim(line);
     if (line.size == 0) return NULL;
-    if (memchr(line.data, '\0', line.size) != NULL) {
-        return "the line is UTF-16 or binary; save the whole file as UTF-8";
-    }
     if (memchr(line.data, '\r', line.size) != NULL) {
         return "a bare carriage return does not end a line; save the file with LF or CRLF line "
                "endings";
     }
     struct config_line parsed = parse_copy(line, copy);
     if (parsed.cli_key < 0) return NULL;
-    const char *value = unquoted(parsed.value);
+    const char *value = terminated(parsed.value, user_input_plain(slice_text(parsed.value)));
     bool is_path = keys[parsed.cli_key].key == CLI_GLOBAL_TOKEN_FILE;
     if (is_path && access(value, F_OK) == 0) return NULL;
     if (is_path && value[0] == '~') return "use an absolute path, because only a shell expands ~";
@@ -167,16 +155,19 @@ static const char *line_warning(struct slice line)
 
 /* Appends each line of the file to @lines as a string. A line that is too long becomes LINE_BYTES
  * spaces. Warns about the first suspicious line. Returns 0 or an errno value, which is EMSGSIZE if
- * the file is too large. */
+ * the file is too large, and EILSEQ if it has a zero byte. */
 static int read_lines(int fd, const char *path, struct buffer *lines)
 {
     struct line_reader in;
     struct slice text;
     const char *warning = NULL;
     size_t number = 0;
+    bool has_zero = false;
     line_reader_init(&in, fd, (struct line_limits){LINE_BYTES, FILE_BYTES_MAX});
     while (!lines->failed && in.bytes <= FILE_BYTES_MAX && line_reader_next(&in, &text)) {
         char line[LINE_BYTES + 1] = "";
+        has_zero = text.size > 0 && memchr(text.data, '\0', text.size) != NULL;
+        if (has_zero) break;
         if (text.size < LINE_BYTES) {
             (void)snprintf(line, sizeof(line), "%.*s", (int)text.size, (const char *)text.data);
         } else {
@@ -188,6 +179,7 @@ static int read_lines(int fd, const char *path, struct buffer *lines)
         number++;
     }
     int error = lines->failed ? ENOMEM : in.error;
+    if (has_zero) error = EILSEQ;
     if (in.bytes > FILE_BYTES_MAX) error = EMSGSIZE;
     line_reader_release(&in);
     if (error == 0 && warning != NULL && service_log_is_writable()) {
@@ -196,70 +188,63 @@ static int read_lines(int fd, const char *path, struct buffer *lines)
     return error;
 }
 
-static void report_extended_syntax(const char *path, size_t number)
+static void report_unreadable(const char *path, int error)
 {
-    if (!service_log_is_writable()) return;
-    cli_message("%s, line %zu is ignored; in a node's file, write this setting as "
-                "'key = value' without a comment",
-                path, number);
-}
-
-/* Applies every line of the file. Prints the first error and returns false if a line is invalid.
- * Set @shared if the file could be a node's configuration. Errors are then ignored if the file
- * contains a node setting. */
-static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
-{
-    struct buffer lines;
-    buffer_init(&lines, SIZE_MAX);
-    char first_error[192] = "";
-    int error = read_lines(fd, path, &lines);
     if (error == EMSGSIZE) {
         cli_message("the configuration file '%s' is larger than the limit of %zu MiB; check that "
                     "this is the right file",
                     path, FILE_BYTES_MAX >> 20);
-        buffer_release(&lines);
-        return false;
+    } else if (error == EILSEQ) {
+        cli_message("the configuration file '%s' is UTF-16 or binary; save it as UTF-8", path);
+    } else {
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
+        cli_message("cannot read the configuration file '%s': %s", path, strerror(error));
     }
-    if (error != 0) {
-        (void)snprintf(first_error, sizeof(first_error), "%s",
-                       strerror(error)); /* NOLINT(concurrency-mt-unsafe) */
-    }
-    bool of_node = shared && has_node_setting(&lines, " \t=:");
-    /* Releases up to 0.5.0 accept such a file, and ignore a line like `nodes: host` in it. Applying
-     * that line could send a working script to another cluster. */
-    bool plain_only = shared && has_node_setting(&lines, " \t=");
-    for (size_t at = 0, number = 1; at < lines.size; number++) {
+}
+
+/* Applies every line of the file. Prints the first error and returns false if a line is invalid.
+ * Set @shared if the file could be a node's configuration. If it contains a node setting, only the
+ * CLI's keys are then read. */
+static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
+{
+    struct buffer lines;
+    buffer_init(&lines, SIZE_MAX);
+    int error = read_lines(fd, path, &lines);
+    if (error != 0) report_unreadable(path, error);
+    bool good = error == 0;
+    bool of_node = good && shared && has_node_setting(&lines);
+    for (size_t at = 0, number = 1; good && at < lines.size; number++) {
         char *line = (char *)lines.data + at;
-        at += strlen(line) + 1;
         char copy[LINE_BYTES];
-        struct config_line parsed = parse_copy(slice_text(line), copy);
-        if (plain_only && parsed.cli_key >= 0 && !parsed.is_plain) {
-            report_extended_syntax(path, number);
-            continue;
-        }
+        at += strlen(line) + 1;
+        if (of_node && parse_copy(slice_text(line), copy).cli_key < 0) continue;
         bool fits = strlen(line) < LINE_BYTES;
         const char *why = fits ? config_apply_line(cli, line) : "the line is longer than 511 bytes";
-        if (why != NULL && of_node && parsed.cli_key >= 0 && service_log_is_writable()) {
-            cli_message("%s, line %zu is ignored: %s", path, number, why);
-        }
-        if (why == NULL || first_error[0] != '\0') continue;
-        (void)snprintf(first_error, sizeof(first_error), "line %zu: %s", number, why);
+        if (why != NULL) cli_message("%s, line %zu: %s", path, number, why);
+        good = why == NULL;
     }
     buffer_release(&lines);
-    if (first_error[0] == '\0' || of_node) return true;
-    cli_message("%s, %s", path, first_error);
+    return good;
+}
+
+/* Works like variable_read(), but prints the error and returns false. */
+static bool read_variable(const char *name, char **value_out)
+{
+    struct error err;
+    if (variable_read(name, value_out, &err) == KTH_OK) return true;
+    cli_message("%s", err.text);
     return false;
 }
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the CLI is single-threaded */
-static bool apply_file(struct cli *cli)
+/* Applies the file @given, or the default file if @given is NULL. */
+static bool apply_file(struct cli *cli, const char *given)
 {
     char path[PATH_MAX];
-    const char *given = getenv("KATHIKON_CONFIG");
     const char *base = getenv("XDG_CONFIG_HOME");
     const char *home = getenv("HOME");
     int length;
-    if (given != NULL && given[0] != '\0') {
+    if (given != NULL) {
         length = snprintf(path, sizeof(path), "%s", given);
     } else if (base != NULL && base[0] == '/') { /* XDG says to ignore a relative path. */
         length = snprintf(path, sizeof(path), "%s/kathikon/config", base);
@@ -273,11 +258,11 @@ static bool apply_file(struct cli *cli)
                     "shorter path");
         return false;
     }
-    bool is_explicit = given != NULL && given[0] != '\0';
+    bool is_explicit = given != NULL;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         if (!is_explicit && (errno == ENOENT || errno == ENOTDIR || errno == EACCES)) return true;
-        cli_message("cannot read the configuration file '%s': %s", path, strerror(errno));
+        report_unreadable(path, errno);
         return false;
     }
     bool good = apply_lines(cli, fd, path, is_explicit);
@@ -293,11 +278,18 @@ bool config_start(struct cli *cli)
     } variables[] = {{"KATHIKON_NODES", CLI_GLOBAL_NODES},
                      {"KATHIKON_TIMEOUT", CLI_GLOBAL_TIMEOUT},
                      {"KATHIKON_COLOR", CLI_GLOBAL_COLOR}};
+    static char *values[sizeof(variables) / sizeof(variables[0])]; /* cli->nodes points here. */
+    char *file = NULL;
     cli->timeout_ms = CLI_DEFAULT_TIMEOUT_MS;
-    if (!apply_file(cli)) return false;
+    bool good = read_variable("KATHIKON_CONFIG", &file) && apply_file(cli, file);
+    free(file);
+    if (!good) return false;
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
-        const char *value = getenv(variables[i].name);
-        if (value == NULL || value[0] == '\0') continue;
+        char *value = NULL;
+        if (!read_variable(variables[i].name, &value)) return false;
+        if (value == NULL) continue;
+        free(values[i]);
+        values[i] = value;
         if (cli_global_set(cli, variables[i].key, value)) continue;
         cli_message("the invalid value comes from the environment variable %s", variables[i].name);
         return false;

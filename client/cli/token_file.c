@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "rpc/client/values/variable.h"
 
 void token_file_restrict_stdout(void)
 {
@@ -18,12 +19,14 @@ void token_file_restrict_stdout(void)
 
 void token_file_check_mode(void)
 {
-    const char *path =
-        getenv("KATHIKON_TOKEN_FILE"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    char *path = NULL;
+    struct error ignored; /* Opening the client reports the error. */
     struct stat info;
-    if (path == NULL || path[0] == '\0' || stat(path, &info) != 0) return;
-    if (!S_ISREG(info.st_mode) || info.st_uid != geteuid()) return;
-    if ((info.st_mode & (S_IRGRP | S_IROTH)) == 0) return;
-    cli_message("warning: other users can read the access token in %.300s; run chmod 600 on it",
-                path);
+    if (variable_read("KATHIKON_TOKEN_FILE", &path, &ignored) != KTH_OK || path == NULL) return;
+    if (stat(path, &info) == 0 && S_ISREG(info.st_mode) && info.st_uid == geteuid() &&
+        (info.st_mode & (S_IRGRP | S_IROTH)) != 0) {
+        cli_message("warning: other users can read the access token in %.300s; run chmod 600 on it",
+                    path);
+    }
+    free(path);
 }

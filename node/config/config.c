@@ -42,6 +42,11 @@ static enum kth_status apply(struct config *config, const struct config_key *key
         return error_set(err, KTH_ERR_INVALID, "%.100s: %s is longer than %u bytes", where,
                          key->name, CONFIG_VALUE_MAX - 1);
     }
+    char stray[USER_INPUT_WHY_SIZE];
+    struct slice plain;
+    if (!user_input_setting(slice_text(text), &plain, stray)) {
+        return error_set(err, KTH_ERR_INVALID, "%.100s: %s %s", where, key->name, stray);
+    }
     if (config_value_set(config, key, text, &why) != KTH_OK) {
         return error_set(err, KTH_ERR_INVALID, "%.100s: %s = %.60s: %.150s", where, key->name, text,
                          why.text);
@@ -399,33 +404,40 @@ static bool has_tls_outside_environment(const struct config *config)
     return false;
 }
 
-enum kth_status config_load(int argc, char *const *argv, char *const *environment,
-                            struct config *config_out, struct error *err)
+enum kth_status config_read(int argc, char *const *argv, char *const *environment,
+                            struct config *config, struct error *err)
 {
-    struct config *config = calloc(1, sizeof(*config));
-    if (config == NULL) {
-        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading the settings");
-    }
+    char stray[USER_INPUT_WHY_SIZE];
     const char *file = env_find(environment, ENV_PREFIX "CONFIG");
-    struct slice named = user_input_plain(slice_text(file == NULL ? "" : file));
-    if (file != NULL && access(file, F_OK) == 0) named = slice_text(file);
+    struct slice named = slice_text("");
+    bool is_clean = file == NULL || user_input_setting(slice_text(file), &named, stray);
+    memset(config, 0, sizeof(*config));
     (void)snprintf(config->file, sizeof(config->file), "%.*s", (int)named.size,
                    (const char *)named.data);
-    bool asks_for_tls = false;
     set_defaults(config);
     enum kth_status status = read_options(config, argc, argv, false, err);
-    if (status != KTH_OK || reads_no_settings(config)) goto done;
+    if (status != KTH_OK || reads_no_settings(config)) return status;
+    if (!is_clean) return error_set(err, KTH_ERR_INVALID, ENV_PREFIX "CONFIG %s", stray);
     if (config->file[0] != '\0') {
         status = read_file(config, slice_equal(named, slice_text(config->file)), err);
     }
-    asks_for_tls = has_tls_outside_environment(config);
+    bool asks_for_tls = has_tls_outside_environment(config);
     if (status == KTH_OK) status = read_environment(config, environment, err);
     if (status == KTH_OK) status = read_options(config, argc, argv, true, err);
     asks_for_tls = asks_for_tls || has_tls_outside_environment(config);
     if (status == KTH_OK && !asks_for_tls) config_ignore_client_tls(config);
-    if (status == KTH_OK) status = config_complete(config, err);
+    return status;
+}
 
-done:
+enum kth_status config_load(int argc, char *const *argv, char *const *environment,
+                            struct config *config_out, struct error *err)
+{
+    struct config *config = malloc(sizeof(*config));
+    if (config == NULL) {
+        return error_set(err, KTH_ERR_NOMEM, "out of memory while loading the settings");
+    }
+    enum kth_status status = config_read(argc, argv, environment, config, err);
+    if (status == KTH_OK && !reads_no_settings(config)) status = config_complete(config, err);
     if (status == KTH_OK) *config_out = *config;
     free(config);
     return status;
@@ -532,7 +544,13 @@ void config_print(const struct config *config, FILE *to)
     for (size_t i = 0; i < CONFIG_KEYS; i++) {
         const char *where = config->sources[i].where;
         if (is_unset(config, &keys[i])) {
-            (void)fprintf(to, "# %s is not set\n", keys[i].name);
+            /* An empty value can differ from the default, as it does for listen_http. */
+            struct slice given = user_input_plain(slice_text(config->sources[i].text));
+            if (where[0] != '\0' && given.size == 0) {
+                (void)fprintf(to, "# %s\n%s = \n", where, keys[i].name);
+            } else {
+                (void)fprintf(to, "# %s is not set\n", keys[i].name);
+            }
             continue;
         }
         /* If a value was computed from other settings, print it as a comment. If the output is used

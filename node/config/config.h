@@ -152,6 +152,11 @@ static inline bool config_is_set(const struct config *config, const char *name)
 enum kth_status config_load(int argc, char *const *argv, char *const *environment,
                             struct config *config_out, struct error *err);
 
+/* Works like config_load(), but neither checks the settings against each other nor computes the
+ * dependent defaults. Overwrites @config even after an error. */
+enum kth_status config_read(int argc, char *const *argv, char *const *environment,
+                            struct config *config, struct error *err);
+
 /* Prints the text of --help. */
 void config_help(FILE *to);
 

@@ -271,7 +271,8 @@ bool config_value_hides_items(const char *line)
 }
 
 /* Copies @given to @text_out without its surrounding quotes and whitespace. The path of an existing
- * file is copied unchanged. If @key takes a list, semicolons become commas. */
+ * file is copied unchanged, because a node's data may be there. If @key takes a list, semicolons
+ * become commas. */
 static void normalize(const struct config_key *key, const char *given,
                       char text_out[CONFIG_VALUE_MAX])
 {

@@ -156,7 +156,12 @@ enum kth_status endpoints_parse(const char *text, uint64_t seed, struct endpoint
                                 char why[ENDPOINTS_WHY_SIZE])
 {
     struct endpoints found = {.hinted = ENDPOINTS_NONE, .random = seed};
-    struct slice rest = user_input_plain(slice_text(text));
+    char stray[USER_INPUT_WHY_SIZE];
+    struct slice rest;
+    if (!user_input_setting(slice_text(text), &rest, stray)) {
+        (void)snprintf(why, ENDPOINTS_WHY_SIZE, "the list of nodes %s", stray);
+        return KTH_ERR_INVALID;
+    }
     if (rest.size >= sizeof SCHEME - 1 && memcmp(rest.data, SCHEME, sizeof SCHEME - 1) == 0) {
         rest = slice_of(rest.data + sizeof SCHEME - 1, rest.size - (sizeof SCHEME - 1));
         if (rest.size > 0 && rest.data[rest.size - 1] == '/') rest.size--;

@@ -177,21 +177,14 @@ static bool value_leave(struct check *check, bool *due_out)
     return true;
 }
 
-/* Detects UTF-16 by its byte order mark or a NUL byte, which valid JSON cannot contain. */
-static bool is_utf16(struct slice text)
-{
-    return text.size > 1 &&
-           (text.data[0] == 0 || text.data[1] == 0 || memcmp(text.data, "\xff\xfe", 2) == 0 ||
-            memcmp(text.data, "\xfe\xff", 2) == 0);
-}
-
 /* Sets @err, with a line and a column that count from 1. */
 static enum kth_status report_error(struct slice text, const struct check *check, struct error *err)
 {
     unsigned long long line = 1;
     unsigned long long column = 1;
-    if (is_utf16(text)) {
-        return error_set(err, KTH_ERR_FORMAT, "invalid JSON: the text is UTF-16; save it as UTF-8");
+    if (text.size > 0 && memchr(text.data, '\0', text.size) != NULL) {
+        return error_set(err, KTH_ERR_FORMAT,
+                         "invalid JSON: the text is UTF-16 or binary; save it as UTF-8");
     }
     if (check->at == check->end && text.size > 0) {
         return error_set(err, KTH_ERR_FORMAT, "invalid JSON: the text ends too early (%s)",

@@ -8,8 +8,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include "raft_fsm/base/bytes.h"
+#include "raft_fsm/base/text.h"
 
 static inline bool user_input_begins(struct slice text, const char *with)
 {
@@ -24,7 +26,8 @@ static inline bool user_input_ends(struct slice text, const char *with)
 }
 
 /* Returns @text without invisible characters at its ends: whitespace, no-break spaces, zero-width
- * spaces and byte order marks. */
+ * spaces and byte order marks. This is for job data such as idempotency keys and stored arguments,
+ * whose meaning must not change. Read a setting with user_input_setting(). */
 static inline struct slice user_input_bare(struct slice text)
 {
     static const char *const unseen[] = {" ",  "\t",       "\r",           "\n",          "\v",
@@ -44,24 +47,84 @@ static inline struct slice user_input_bare(struct slice text)
     return text;
 }
 
-/* Like user_input_bare(), but also removes one pair of straight or typographic quotes. */
-static inline struct slice user_input_plain(struct slice text)
+static inline bool user_input_is_space(uint8_t c)
 {
-    static const char *const quotes[][2] = {{"\"", "\""}, {"'", "'"}, {"“", "”"}, {"‘", "’"},
-                                            {"„", "“"},   {"„", "”"}, {"«", "»"}};
-    text = user_input_bare(text);
-    for (size_t i = 0; i < sizeof(quotes) / sizeof(quotes[0]); i++) {
-        size_t open = strlen(quotes[i][0]);
-        size_t close = strlen(quotes[i][1]);
-        if (text.size < open + close || !user_input_begins(text, quotes[i][0]) ||
-            !user_input_ends(text, quotes[i][1])) {
-            continue;
-        }
-        struct slice inside = slice_of(text.data + open, text.size - open - close);
-        /* Keep the quotes of a list such as 'a', 'b'. */
-        return slice_contains(inside, slice_text(quotes[i][1])) ? text : user_input_bare(inside);
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+/* Returns @text without ASCII whitespace at its ends. */
+static inline struct slice user_input_trim(struct slice text)
+{
+    while (text.size > 0 && user_input_is_space(text.data[text.size - 1])) {
+        text.size--;
+    }
+    while (text.size > 0 && user_input_is_space(text.data[0])) {
+        text = slice_of(text.data + 1, text.size - 1);
     }
     return text;
+}
+
+/* Returns @text without a byte order mark, ASCII whitespace and one pair of ASCII quotes. */
+static inline struct slice user_input_plain(struct slice text)
+{
+    if (user_input_begins(text, "\xef\xbb\xbf")) text = slice_of(text.data + 3, text.size - 3);
+    text = user_input_trim(text);
+    bool is_quoted = text.size >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
+                     text.data[text.size - 1] == text.data[0];
+    return is_quoted ? user_input_trim(slice_of(text.data + 1, text.size - 2)) : text;
+}
+
+#define USER_INPUT_WHY_SIZE 64u
+
+/* Returns true if the valid UTF-8 @character may stand at the edge of a setting. Otherwise writes
+ * the reason to @why, starting with @verb. */
+static inline bool user_input_check_edge(const uint8_t *character, const char *verb,
+                                         char why[USER_INPUT_WHY_SIZE])
+{
+    static const struct {
+        uint16_t first;
+        uint16_t last;
+        bool is_quote;
+    } ranges[] = {{0x00AB, 0x00AB, true},  {0x00BB, 0x00BB, true},  {0x2018, 0x201F, true},
+                  {0x2039, 0x203A, true},  {0x300C, 0x300F, true},  {0x0080, 0x00A0, false},
+                  {0x00AD, 0x00AD, false}, {0x1680, 0x1680, false}, {0x180E, 0x180E, false},
+                  {0x2000, 0x200F, false}, {0x2028, 0x202F, false}, {0x205F, 0x206F, false},
+                  {0x3000, 0x3000, false}, {0xFEFF, 0xFEFF, false}};
+    if (character[0] < 0xC0 || character[0] >= 0xF0) return true;
+    unsigned code = (character[0] & 0x1Fu) << 6 | (character[1] & 0x3Fu);
+    if (character[0] >= 0xE0) code = code << 6 | (character[2] & 0x3Fu);
+    for (size_t i = 0; i < sizeof(ranges) / sizeof(ranges[0]); i++) {
+        if (code < ranges[i].first || code > ranges[i].last) continue;
+        (void)snprintf(why, USER_INPUT_WHY_SIZE, "%.6s with the %s U+%04X; remove it", verb,
+                       ranges[i].is_quote ? "typographic quote" : "invisible character",
+                       code & 0xFFFFu);
+        return false;
+    }
+    return true;
+}
+
+/* Reads a setting as user_input_plain() does. Returns false if the value is not UTF-8, or starts or
+ * ends with a typographic quote or an invisible character. @why then continues a sentence that
+ * starts with the setting's name, and never contains the value. */
+static inline bool user_input_setting(struct slice text, struct slice *value_out,
+                                      char why[USER_INPUT_WHY_SIZE])
+{
+    text = user_input_plain(text);
+    if (text.size > 0) {
+        if (memchr(text.data, '\0', text.size) != NULL) {
+            (void)snprintf(why, USER_INPUT_WHY_SIZE, "is UTF-16 or binary; save it as UTF-8");
+            return false;
+        }
+        if (!text_is_utf8(text)) {
+            (void)snprintf(why, USER_INPUT_WHY_SIZE, "is not valid UTF-8; save it as UTF-8");
+            return false;
+        }
+        const uint8_t *last = text.data + text_cut(text, text.size - 1);
+        if (!user_input_check_edge(text.data, "starts", why)) return false;
+        if (!user_input_check_edge(last, "ends", why)) return false;
+    }
+    *value_out = text;
+    return true;
 }
 
 /* Parses a duration with a unit, such as "250ms", "30s", "5 min", "2h" or "1d". Returns false if

@@ -12,8 +12,13 @@
 
 void line_reader_init(struct line_reader *in, int fd, struct line_limits limits)
 {
-    *in = (struct line_reader){.fd = fd, .limits = limits};
+    *in = (struct line_reader){.fd = fd, .limits = limits, .encoding = LINES_UTF8};
     buffer_init(&in->text, SIZE_MAX);
+}
+
+void line_reader_allow_utf16(struct line_reader *in)
+{
+    in->encoding = LINES_UNKNOWN;
 }
 
 void line_reader_release(struct line_reader *in)
@@ -80,15 +85,6 @@ static void decode_bytes(struct line_reader *in, const uint8_t *bytes, size_t si
     in->left_size = size - at;
     memcpy(in->left, bytes + at, in->left_size);
     if (in->at_eof) buffer_put(&in->text, in->left, in->left_size);
-}
-
-void line_reader_decode(struct slice file, struct buffer *text_out)
-{
-    struct line_reader in;
-    line_reader_init(&in, -1, (struct line_limits){0});
-    in.at_eof = true;
-    decode_bytes(&in, file.data, file.size);
-    *text_out = in.text;
 }
 
 static void fill(struct line_reader *in)

@@ -1,8 +1,7 @@
 /* line_reader.h - Reads a text file line by line.
  *
- * The reader accepts UTF-8 and UTF-16, with or without a byte-order mark, and both LF and CRLF line
- * endings. It returns each line as soon as the line is complete, so it works on pipes. It is not
- * thread-safe. */
+ * The reader accepts UTF-8, with or without a byte-order mark, and both LF and CRLF line endings. It
+ * returns each line as soon as the line is complete, so it works on pipes. It is not thread-safe. */
 #ifndef KTH_CLIENT_CLI_INPUT_LINE_READER_H
 #define KTH_CLIENT_CLI_INPUT_LINE_READER_H
 
@@ -41,6 +40,9 @@ struct line_reader {
 void line_reader_init(struct line_reader *in, int fd, struct line_limits limits);
 void line_reader_release(struct line_reader *in);
 
+/* Makes the reader also accept UTF-16, as `enqueue --jsonl` promises. Call this before reading. */
+void line_reader_allow_utf16(struct line_reader *in);
+
 /* Blocks until the next line is available and stores it in @line_out, as UTF-8 without the line
  * ending. The line is valid until the next call. Returns false at the end of the file or on an
  * error, which is then in in->error. */
@@ -53,9 +55,5 @@ const char *line_reader_error(const struct line_reader *in, char text[LINE_ERROR
 
 /* Returns true if line_reader_next() would block. */
 bool line_reader_would_block(const struct line_reader *in);
-
-/* Converts a whole in-memory file to UTF-8, keeping any byte-order mark. The caller must release
- * @text_out, which is marked as failed if memory ran out. */
-void line_reader_decode(struct slice file, struct buffer *text_out);
 
 #endif

@@ -8,6 +8,7 @@ void object_reader_init(struct object_reader *in, int fd, size_t size_max)
 {
     *in = (struct object_reader){.number = 0};
     line_reader_init(&in->lines, fd, (struct line_limits){size_max, SKIPPED_BYTES_MAX});
+    line_reader_allow_utf16(&in->lines);
     buffer_init(&in->object, SIZE_MAX);
 }
 

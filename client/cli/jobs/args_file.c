@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/input/line_reader.h"
 #include "rpc/json/json_read.h"
 #include "rpc/json/user_input.h"
 
@@ -30,14 +29,15 @@ static bool bytes_read(const char *path, struct buffer *bytes)
     return false;
 }
 
-/* Returns true if @file is JSON that is encoded in UTF-16 or starts with a byte-order mark. A job
- * handler could not parse such JSON. @text is @file converted to UTF-8. */
-static bool is_marked_json(struct slice file, struct slice text, struct slice *json_out)
+/* Returns true if @file starts like a JSON object or array in UTF-16. A byte order mark alone
+ * proves nothing, because the arguments can be any bytes. */
+static bool is_utf16_json(struct slice file)
 {
-    struct error ignored;
-    bool is_marked = text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0;
-    return (is_marked || !slice_equal(file, text)) &&
-           json_check(user_input_bare(text), JSON_DEPTH_MAX, json_out, &ignored) == KTH_OK;
+    static const char starts[][5] = {"\xff\xfe{\0", "\xff\xfe[\0", "\xfe\xff\0{", "\xfe\xff\0["};
+    for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
+        if (file.size >= 4 && memcmp(file.data, starts[i], 4) == 0) return true;
+    }
+    return false;
 }
 
 void args_warn_if_mistyped(const char *option, struct slice args)
@@ -53,22 +53,26 @@ void args_warn_if_mistyped(const char *option, struct slice args)
 
 bool args_file_read(const char *path, struct buffer *args_out)
 {
-    struct buffer text;
     struct slice json;
+    struct error ignored;
     buffer_init(args_out, ARGS_MAX + 1);
-    if (!bytes_read(path, args_out)) {
+    bool good = bytes_read(path, args_out);
+    struct slice file = buffer_slice(args_out);
+    if (good && is_utf16_json(file)) {
+        cli_message("--args-file: '%s' is JSON in UTF-16; save it as UTF-8", path);
+        good = false;
+    }
+    if (!good) {
         buffer_release(args_out);
         return false;
     }
-    line_reader_decode(buffer_slice(args_out), &text);
-    if (is_marked_json(buffer_slice(args_out), buffer_slice(&text), &json)) {
-        memmove(text.data, json.data, json.size);
-        text.size = json.size;
-        buffer_release(args_out);
-        *args_out = text;
+    /* A handler could not parse JSON that starts with a byte order mark. */
+    if (user_input_begins(file, "\xef\xbb\xbf") &&
+        json_check(user_input_bare(file), JSON_DEPTH_MAX, &json, &ignored) == KTH_OK) {
+        memmove(args_out->data, json.data, json.size);
+        args_out->size = json.size;
         return true;
     }
-    args_warn_if_mistyped("--args-file", buffer_slice(&text));
-    buffer_release(&text);
+    args_warn_if_mistyped("--args-file", file);
     return true;
 }

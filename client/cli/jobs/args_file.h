@@ -6,8 +6,8 @@
 
 #include "raft_fsm/base/buffer.h"
 
-/* Reads the file @path ("-" for stdin), up to 1 MiB. JSON in UTF-16 or with a byte-order mark is
- * converted to plain UTF-8. Any other content is left unchanged. On success the caller must release
+/* Reads the file @path ("-" for stdin), up to 1 MiB. JSON loses its byte order mark, and JSON in
+ * UTF-16 is an error. Any other content is left unchanged. On success the caller must release
  * @args_out. On failure, prints an error and returns false. */
 bool args_file_read(const char *path, struct buffer *args_out);
 

@@ -46,7 +46,11 @@ static bool scheme_normalize(char *text, char *colon)
 
 enum kth_status relay_dsn_parse(const char *from, char text_out[RELAY_DSN_MAX], struct error *err)
 {
-    struct slice plain = user_input_plain(slice_text(from));
+    char why[USER_INPUT_WHY_SIZE];
+    struct slice plain;
+    if (!user_input_setting(slice_text(from), &plain, why)) {
+        return error_set(err, KTH_ERR_INVALID, "--from %s", why);
+    }
     if (plain.size >= RELAY_DSN_MAX) {
         return error_set(err, KTH_ERR_INVALID, "--from is longer than %u bytes", RELAY_DSN_MAX - 1);
     }

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #include "rpc/client/new_id.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
+#include "rpc/client/values/variable.h"
 
 #define TIMEOUT_MS_DEFAULT         30000u
 #define TIMEOUT_MS_MAX             (24u * 60 * 60 * 1000)
@@ -68,37 +70,59 @@ static void set_name(struct kth_client *client, const char *name)
     safe_text_set(client->name, sizeof client->name, text, "libkathikon");
 }
 
-/* Returns @option, or else the environment @variable, or NULL if the result is empty. As with any
- * library, the application must not modify the environment concurrently. */
-static const char *option_or(const char *option, const char *variable)
+/* Sets *@value_out to a copy of @option, or else of the environment @variable, or to NULL if the
+ * result is empty. The caller must free the copy. */
+static enum kth_status option_or(const char *option, const char *variable, char **value_out,
+                                 struct error *err)
 {
-    if (option == NULL) option = getenv(variable); /* NOLINT(concurrency-mt-unsafe): see above */
-    return option == NULL || option[0] == '\0' ? NULL : option;
+    if (option == NULL) return variable_read(variable, value_out, err);
+    *value_out = option[0] == '\0' ? NULL : strdup(option);
+    if (option[0] == '\0' || *value_out != NULL) return KTH_OK;
+    return error_set(err, KTH_ERR_NOMEM, "not enough memory for the client's options");
 }
 
 static enum kth_status open_tls(const struct kth_client_options *options, struct tls **tls_out)
 {
     struct error err = {.status = KTH_OK};
-    const struct tls_files files = {
-        .ca = option_or(options->tls_ca, "KATHIKON_TLS_CA"),
-        .cert = option_or(options->tls_cert, "KATHIKON_TLS_CERT"),
-        .key = option_or(options->tls_key, "KATHIKON_TLS_KEY"),
-    };
-    if (files.ca == NULL && files.cert == NULL && files.key == NULL) return KTH_OK;
-    if (files.ca == NULL || (files.cert == NULL) != (files.key == NULL)) {
-        return open_fail(KTH_ERR_INVALID,
-                         "tls_cert and tls_key must be set together, and require tls_ca");
+    char *ca = NULL;
+    char *cert = NULL;
+    char *key = NULL;
+    enum kth_status status = option_or(options->tls_ca, "KATHIKON_TLS_CA", &ca, &err);
+    if (status == KTH_OK) status = option_or(options->tls_cert, "KATHIKON_TLS_CERT", &cert, &err);
+    if (status == KTH_OK) status = option_or(options->tls_key, "KATHIKON_TLS_KEY", &key, &err);
+    if (status == KTH_OK && ((cert == NULL) != (key == NULL) || (cert != NULL && ca == NULL))) {
+        status = error_set(&err, KTH_ERR_INVALID,
+                           "tls_cert and tls_key must be set together, and require tls_ca");
     }
-    enum kth_status status = tls_new(&files, tls_out, &err);
+    if (status == KTH_OK && ca != NULL) {
+        const struct tls_files files = {.ca = ca, .cert = cert, .key = key};
+        status = tls_new(&files, tls_out, &err);
+    }
+    free(ca);
+    free(cert);
+    free(key);
     return status == KTH_OK ? KTH_OK : open_fail(status, "%s", err.text);
+}
+
+static enum kth_status open_nodes(const char *option, struct endpoints *endpoints_out)
+{
+    char why[ENDPOINTS_WHY_SIZE];
+    struct error err = {.status = KTH_OK};
+    char *nodes = NULL;
+    uint64_t seed = 0;
+    enum kth_status status = option_or(option, NODES_VARIABLE, &nodes, &err);
+    if (status != KTH_OK) return open_fail(status, "%s", err.text);
+    os_random_fill(&seed, sizeof seed);
+    status = endpoints_parse(nodes == NULL ? NODES_DEFAULT : nodes, seed, endpoints_out, why);
+    free(nodes);
+    if (status == KTH_OK) return KTH_OK;
+    return open_fail(status, "%s%s", why, option != NULL ? "" : " (from " NODES_VARIABLE ")");
 }
 
 enum kth_status kth_client_open(const struct kth_client_options *options,
                                 struct kth_client **client_out, const char **error_out)
 {
     struct kth_client_options defaults;
-    char why[ENDPOINTS_WHY_SIZE];
-    uint64_t seed = 0;
     open_error[0] = '\0';
     if (error_out != NULL) *error_out = open_error;
     if (client_out == NULL) return open_fail(KTH_ERR_MISUSE, "client_out is NULL");
@@ -111,16 +135,8 @@ enum kth_status kth_client_open(const struct kth_client_options *options,
     }
     struct kth_client *client = calloc(1, sizeof *client);
     if (client == NULL) return open_fail(KTH_ERR_NOMEM, "not enough memory for a client object");
-    const char *nodes = option_or(options->nodes, NODES_VARIABLE);
-    if (nodes == NULL) nodes = NODES_DEFAULT;
-    os_random_fill(&seed, sizeof seed);
-    enum kth_status status = endpoints_parse(nodes, seed, &client->engine.calls.endpoints, why);
-    if (status != KTH_OK) {
-        free(client);
-        return open_fail(status, "%s%s", why,
-                         nodes == options->nodes ? "" : " (from " NODES_VARIABLE ")");
-    }
-    status = open_tls(options, &client->tls);
+    enum kth_status status = open_nodes(options->nodes, &client->engine.calls.endpoints);
+    if (status == KTH_OK) status = open_tls(options, &client->tls);
     if (status == KTH_OK) {
         struct error err = {.status = KTH_OK};
         status = credential_init(&client->credential, &err);

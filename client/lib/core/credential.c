@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rpc/client/values/variable.h"
+#include "rpc/json/user_input.h"
+
 #define TOKEN_VARIABLE "KATHIKON_TOKEN"
 #define FILE_VARIABLE  "KATHIKON_TOKEN_FILE"
 #define USER_VARIABLE  "KATHIKON_USER_TOKEN"
@@ -11,25 +14,40 @@
  * command, it puts the job's lease token in TOKEN_VARIABLE and the worker's access token in
  * USER_VARIABLE. USER_VARIABLE is read last, so that the command can set its own access token in
  * one of the other variables. */
-static bool is_lease_token(const char *token)
+static bool is_lease_token(struct slice token)
 {
-    return strspn(token, "0123456789") == strlen(token);
+    for (size_t i = 0; i < token.size; i++) {
+        if (token.data[i] < '0' || token.data[i] > '9') return false;
+    }
+    return true;
+}
+
+/* Returns the text of a variable without copying it, because it may be a secret. */
+static struct slice secret_variable(const char *name)
+{
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the application must not call setenv() concurrently */
+    const char *text = getenv(name);
+    return slice_text(text == NULL ? "" : text);
 }
 
 enum kth_status credential_init(struct credential *credential, struct error *err)
 {
     *credential = (struct credential){0};
-    /* NOLINTBEGIN(concurrency-mt-unsafe): the application must not call setenv() concurrently */
-    const char *token = getenv(TOKEN_VARIABLE);
-    const char *file = getenv(FILE_VARIABLE);
-    const char *user = getenv(USER_VARIABLE);
-    /* NOLINTEND(concurrency-mt-unsafe) */
-    if (token != NULL && !is_lease_token(token)) {
-        return token_parse(slice_text(token), TOKEN_VARIABLE, &credential->token, err);
+    struct slice token = secret_variable(TOKEN_VARIABLE);
+    if (!is_lease_token(user_input_plain(token))) {
+        return token_parse(token, TOKEN_VARIABLE, &credential->token, err);
     }
-    if (file != NULL && file[0] != '\0') return credential_set_file(credential, file, err);
-    if (user == NULL || user[0] == '\0') return KTH_OK;
-    return token_parse(slice_text(user), USER_VARIABLE, &credential->token, err);
+    char *file = NULL;
+    enum kth_status status = variable_read(FILE_VARIABLE, &file, err);
+    if (status != KTH_OK) return status;
+    if (file != NULL) {
+        status = credential_set_file(credential, file, err);
+        free(file);
+        return status;
+    }
+    struct slice user = secret_variable(USER_VARIABLE);
+    if (user_input_plain(user).size == 0) return KTH_OK;
+    return token_parse(user, USER_VARIABLE, &credential->token, err);
 }
 
 void credential_release(struct credential *credential)

@@ -14,6 +14,7 @@
 #include "client/lib/worker/worker_internal.h"
 #include "raft_fsm/base/limits.h"
 #include "rpc/client/os.h"
+#include "rpc/client/values/variable.h"
 
 #define DEPLOY_WAIT_MS      600000u
 #define DEPLOY_WAIT_MS_MAX  86400000u
@@ -51,17 +52,24 @@ static const char *fault_of(const struct kth_worker_options *options)
 }
 
 /* Reads the milliseconds in an environment variable, and leaves *@ms_out unchanged if the variable
- * is empty. Returns false if the value is invalid. */
-static bool read_variable_ms(const char *name, uint32_t ms_min, uint32_t ms_max, uint32_t *ms_out)
+ * is empty. Returns NULL, or an error message that lasts until this thread's next call. */
+static const char *read_variable_ms(const char *name, uint32_t ms_min, uint32_t ms_max,
+                                    uint32_t *ms_out)
 {
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the library never changes the environment */
-    const char *text = getenv(name);
-    if (text == NULL || text[0] == '\0') return true;
-    if (text[strspn(text, "0123456789")] != '\0') return false;
+    static _Thread_local struct error err;
+    char *text = NULL;
+    if (variable_read(name, &text, &err) != KTH_OK) return err.text;
+    if (text == NULL) return NULL;
     unsigned long ms = strtoul(text, NULL, 10);
-    if (ms < ms_min || ms > ms_max) return false;
+    bool is_number = text[strspn(text, "0123456789")] == '\0';
+    free(text);
+    if (!is_number || ms < ms_min || ms > ms_max) {
+        (void)error_set(&err, KTH_ERR_INVALID, "%s must be a number of milliseconds from %u to %u",
+                        name, ms_min, ms_max);
+        return err.text;
+    }
     *ms_out = (uint32_t)ms;
-    return true;
+    return NULL;
 }
 
 static void keep_options(struct kth_worker *worker, const struct kth_worker_options *options)
@@ -109,13 +117,13 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
     }
     kth_client_options_init(&plain);
     const char *fault = fault_of(options);
-    if (!read_variable_ms("KATHIKON_SESSION_TTL_MS", KTH_SESSION_TTL_MS_MIN, KTH_SESSION_TTL_MS_MAX,
-                          &plain.session_ttl_ms)) {
-        fault = "KATHIKON_SESSION_TTL_MS must be a number of milliseconds from 2000 to 86400000";
-    }
     uint32_t deploy_wait_ms = DEPLOY_WAIT_MS;
-    if (!read_variable_ms("KATHIKON_DEPLOY_WAIT_MS", 0, DEPLOY_WAIT_MS_MAX, &deploy_wait_ms)) {
-        fault = "KATHIKON_DEPLOY_WAIT_MS must be a number of milliseconds from 0 to 86400000";
+    if (fault == NULL) {
+        fault = read_variable_ms("KATHIKON_SESSION_TTL_MS", KTH_SESSION_TTL_MS_MIN,
+                                 KTH_SESSION_TTL_MS_MAX, &plain.session_ttl_ms);
+    }
+    if (fault == NULL) {
+        fault = read_variable_ms("KATHIKON_DEPLOY_WAIT_MS", 0, DEPLOY_WAIT_MS_MAX, &deploy_wait_ms);
     }
     if (fault != NULL) {
         *error_out = fault;

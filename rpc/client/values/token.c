@@ -18,20 +18,6 @@ void token_wipe(struct token *token)
     explicit_bzero(token, sizeof *token);
 }
 
-/* Converts UTF-16, as written by PowerShell, to one byte per character. Returns other text as
- * is. */
-static struct slice narrow(struct slice text, uint8_t to[FILE_BYTES_MAX])
-{
-    size_t size = 0;
-    if (text.size < 2 || text.size > FILE_BYTES_MAX || memcmp(text.data, "\xff\xfe", 2) != 0) {
-        return text;
-    }
-    for (size_t i = 2; i + 1 < text.size; i += 2) {
-        to[size++] = text.data[i + 1] == 0 ? text.data[i] : 0;
-    }
-    return slice_of(to, size);
-}
-
 static bool is_token(struct slice text)
 {
     return text.size > strlen(token_begin) && text.size <= WIRE_TOKEN_MAX &&
@@ -41,24 +27,24 @@ static bool is_token(struct slice text)
 enum kth_status token_parse(struct slice text, const char *where, struct token *token_out,
                             struct error *err)
 {
-    uint8_t narrowed[FILE_BYTES_MAX];
-    text = user_input_plain(narrow(text, narrowed));
+    char why[USER_INPUT_WHY_SIZE];
+    bool is_clean = user_input_setting(text, &text, why);
     const uint8_t *equals = text.size == 0 ? NULL : memchr(text.data, '=', text.size);
-    if (!is_token(text) && equals != NULL) { /* NAME=token, as in a systemd or shell file. */
+    /* NAME=token, as in a systemd or shell file. */
+    if (is_clean && !is_token(text) && equals != NULL) {
         text = slice_of(equals + 1, text.size - (size_t)(equals + 1 - text.data));
-        text = user_input_plain(text);
+        is_clean = user_input_setting(text, &text, why);
     }
+    if (!is_clean) return error_set(err, KTH_ERR_INVALID, "%.160s %s", where, why);
     /* Text that does not look like a token could be an unrelated secret, and must not be sent to a
      * node. */
-    bool good = is_token(text);
-    if (good) {
-        memcpy(token_out->text, text.data, text.size);
-        token_out->size = text.size;
+    if (!is_token(text)) {
+        return error_set(err, KTH_ERR_INVALID, "%.160s does not contain a valid access token",
+                         where);
     }
-    explicit_bzero(narrowed, sizeof narrowed);
-    return good ? KTH_OK
-                : error_set(err, KTH_ERR_INVALID, "%.160s does not contain a valid access token",
-                            where);
+    memcpy(token_out->text, text.data, text.size);
+    token_out->size = text.size;
+    return KTH_OK;
 }
 
 /* Reads until the end of the input or until @bytes is full. Returns the number of bytes, or

@@ -21,7 +21,7 @@ static inline struct slice token_slice(const struct token *token)
     return slice_of(token->text, token->size);
 }
 
-/* Parses a token from @text, ignoring surrounding whitespace. Returns KTH_ERR_INVALID if @text does
+/* Parses a token from @text, which is read like any setting. Returns KTH_ERR_INVALID if @text does
  * not contain a token. The error message names the source, @where, and never quotes @text. */
 enum kth_status token_parse(struct slice text, const char *where, struct token *token_out,
                             struct error *err) __attribute__((warn_unused_result));

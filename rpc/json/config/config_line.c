@@ -51,7 +51,6 @@ struct config_line config_line_parse(char *text)
         line.kind = CONFIG_LINE_INVALID;
         return line;
     }
-    bool has_equals = *separator == '=';
     *separator = '\0';
     if (text[0] == '[') {
         line.kind = CONFIG_LINE_SECTION;
@@ -63,9 +62,7 @@ struct config_line config_line_parse(char *text)
     line.cli_key = cli_key_index(line.key);
     if (comment != NULL && line.cli_key >= 0 && !cli_keys[line.cli_key].allows_comment) {
         *comment = ';';
-        comment = NULL;
     }
     line.value = trim(separator + 1);
-    line.is_plain = has_equals && comment == NULL;
     return line;
 }

@@ -25,10 +25,9 @@ enum config_line_kind {
 
 struct config_line {
     enum config_line_kind kind;
-    char *key;     /* Set for a setting and a section. */
-    char *value;   /* Set for a setting. It keeps its quotes. */
-    int cli_key;   /* The setting's row in CONFIG_CLI_KEYS, or -1. Letter case is ignored. */
-    bool is_plain; /* The setting uses `=` and has no comment. */
+    char *key;   /* Set for a setting and a section. */
+    char *value; /* Set for a setting. It keeps its quotes. */
+    int cli_key; /* The setting's row in CONFIG_CLI_KEYS, or -1. Letter case is ignored. */
 };
 
 /* Parses one line in place, and returns its parts, which point into @text. Removes the white space

@@ -40,7 +40,7 @@ bool sqs_signature_parse(struct slice header, struct sqs_signature *signature_ou
     bool has_algorithm = sqs_equals(sqs_take_until(&header, ' '), ALGORITHM);
     bool has_credential = false;
     while (header.size > 0) {
-        struct slice value = user_input_bare(sqs_take_until(&header, ','));
+        struct slice value = user_input_trim(sqs_take_until(&header, ','));
         struct slice name = sqs_take_until(&value, '=');
         if (sqs_equals(name, "Credential")) has_credential = parse_credential(value, &signature);
         if (sqs_equals(name, "SignedHeaders")) signature.signed_headers = value;

@@ -17,24 +17,39 @@ expect() {
   [ "$code" -ne 0 ] || expect_text out admin
 }
 
-for text in 'token_file = “token”' 'token_file = token\xc2\xa0' 'token_file = token #2' 'token_file = token\r\r\n# a # b\r\n' \
-  'token_file = token\ntimeout = “10m”\ncolor =\xc2\xa0never ; a # b'; do
+for text in '\xef\xbb\xbftoken_file = " token"' 'token_file = token #2' 'token_file = token\r\r\n# a # b\r\n# caf\xe9' \
+  'token_file = token\ntimeout = "10m"\ncolor = never ; a # b'; do
   expect 0 '' "$text"
 done
-passed 'typographic quotes and invisible characters are removed'
+KATHIKON_TOKEN_FILE=$' "token"\r' KATHIKON_TIMEOUT="'10m'" KATHIKON_COLOR='never ' KATHIKON_TOKEN='""' KATHIKON_TLS_CA=' ' expect 0 '' ''
+passed 'whitespace and ASCII quotes are removed'
+
+quote='starts with the typographic quote U+201C; remove it' invisible='ends with the invisible character U+00A0; remove it'
+cp token '“token”'
+expect 2 "config, line 1: token_file $quote" 'token_file = “token”'
+expect 2 "config, line 2: nodes $invisible" 'data = /d\nnodes = 127.0.0.1:1\xc2\xa0'
+for name in KATHIKON_{NODES,TIMEOUT,COLOR,TOKEN,TOKEN_FILE,USER_TOKEN,TLS_CA,TLS_CERT,TLS_KEY}; do
+  (export "$name=“token”" && expect 2 "$name $quote" '') || exit 1
+done
+printf '%s\xc2\xa0\n' "$(<token)" >pasted
+iconv -t UTF-16 token >wide
+chmod 600 pasted wide
+expect 2 "pasted $invisible" 'token_file = pasted'
+expect 2 'wide is UTF-16 or binary; save it as UTF-8' 'token_file = wide'
+expect 2 "the configuration file 'config' is UTF-16 or binary; save it as UTF-8" '\n#\0 \0a\0\n\0'
+passed 'a typographic quote, an invisible character and UTF-16 are errors that name the cause'
 
 units='(units: ms, s, m, h)'
 expect 2 "config, line 2: timeout must be a duration from 10ms to 3600s $units, not '30'" '\ntimeout = 30'
 expect 2 "config, line 1: timeout must be a duration from 10ms to 3600s $units, not '61m'" 'timeout = 61m'
 expect 2 "config, line 1: color must be 'auto', 'always' or 'never', not 'no'" 'color = no'
-expect 0 "config, line 2 is ignored: color must be 'auto', 'always' or 'never', not 'no'" 'data = /d\ncolor = no\ntoken_file = token'
+expect 2 "config, line 2: color must be 'auto', 'always' or 'never', not 'no'" 'data = /d\ncolor = no\ntoken_file = token'
 passed 'an invalid value is reported once, with its key and the valid values'
 
 while IFS='|' read -r text message; do
   expect 0 "warning: config, line 2: $message" "\n$text" --token-file token
 done <<'CASES'
 # production\rnodes = 127.0.0.1:1\r|a bare carriage return does not end a line; save the file with LF or CRLF line endings
-#\0 \0a\0\n\0|the line is UTF-16 or binary; save the whole file as UTF-8
 token_file = ~/token|use an absolute path, because only a shell expands ~
 token_file = token ; mine|the comment is read as part of the value; put it on a separate line
 nodes = 127.0.0.1:1 # production|the comment is read as part of the value; put it on a separate line

@@ -137,8 +137,6 @@ printf '%s\n' '# a node' 'election_timeout = 500' "data = $scratch/plain" >"$scr
 KATHIKON_CONFIG=$scratch/node.conf "$kathikon" --nodes "$client" stats >/dev/null || fail "the tool does not pass over a node's file"
 printf '\xef\xbb\xbfnodes = "%s"\r\ntimeout = 10m\r\n' "$client" >"$scratch/config"
 KATHIKON_CONFIG=$scratch/config "$kathikon" stats >/dev/null || fail "the tool does not read its file"
-iconv -t UTF-16LE "$scratch/config" >"$scratch/config16"
-KATHIKON_CONFIG=$scratch/config16 "$kathikon" stats >/dev/null || fail "the tool does not read its file in UTF-16"
 KATHIKON_CONFIG=$scratch/config "$kathikond" --data "$scratch/x" --check-config >/dev/null 2>"$said" || fail "a node does not pass over the tool's file: $(cat "$said")"
 "$kathikond" --config "$scratch/config" --data "$scratch/x" --check-config >/dev/null 2>"$said" && fail 'a node takes a setting of the tool'
 expect_text "$said" 'nodes is a setting of the kathikon CLI'

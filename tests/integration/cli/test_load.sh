@@ -124,7 +124,7 @@ head -c -30 dump >in-line
 cat at-line dump >first-of-two
 cat dump at-line >second-of-two
 cat in-line dump >joined
-sed 's/$/\r/' at-line | iconv -t UTF-16 >converted
+sed 's/$/\r/' at-line >converted
 # The dump blocks on the full pipe until it has lost its permission.
 jq -nc 'range(3000) | {worker: "filler"}' | on old enqueue --jsonl - >/dev/null 2>&1 || fail enqueue
 on old user set admin cluster >token 2>/dev/null || fail 'user set'
@@ -134,6 +134,9 @@ for file in at-line in-line first-of-two second-of-two joined converted aborted;
   { rejects empty "$file" && rejects empty <(cat "$file"); } || fail "$file was accepted: $(cat out)"
   expect_text out 'the dump is incomplete'
 done
+iconv -t UTF-16 dump >wide
+rejects empty wide || fail "UTF-16 was accepted: $(cat out)"
+expect_text out 'UTF-16 or binary; save it as UTF-8'
 [ -z "$(on empty cluster dump 2>/dev/null)" ] || fail 'a rejected load has changed the cluster'
 passed 'a truncated dump is rejected before anything changes'
 

@@ -58,6 +58,10 @@ expect_text "$out" "$scratch/missing.jsonl does not exist"
 demo JOBS="$scratch"
 expect_code 1
 expect_text "$out" 'is not a readable file'
+echo '{"worker":"w"}' | iconv -t UTF-16 >"$scratch/wide"
+demo JOBS="$scratch/wide"
+expect_code 1
+expect_text "$out" 'is UTF-16 or binary; save it as UTF-8'
 bad_file 'contains no jobs' ''
 bad_file 'line 2 is not a JSON object' '{"worker":"w"}' '{"worker":'
 bad_file 'line 3 is not a JSON object: ["w"]' '' '{"worker":"w"}' '["w"]'

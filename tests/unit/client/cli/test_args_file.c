@@ -9,18 +9,18 @@
 
 #define BYTES(text) text, sizeof(text) - 1
 
-TEST(json_arrives_as_utf8_and_other_bytes_as_they_are)
+TEST(json_must_be_utf8_and_other_bytes_arrive_unchanged)
 {
     static const struct {
         const char *saved;
         size_t saved_size;
-        const char *args;
+        const char *args; /* NULL if the file is rejected. */
         size_t args_size;
     } cases[] = {
         {BYTES("{\"to\":\"ada\"}\n"), BYTES("{\"to\":\"ada\"}\n")},
         {BYTES("\xef\xbb\xbf{\"to\":1}\r\n"), BYTES("{\"to\":1}")},
-        {BYTES("\xff\xfe{\0}\0\r\0\n\0"), BYTES("{}")},
-        {BYTES("\0[\0\"\x20\xac\0\"\0]"), BYTES("[\"\xe2\x82\xac\"]")},
+        {BYTES("\xff\xfe{\0}\0\r\0\n\0"), NULL, 0},
+        {BYTES("\xfe\xff\0[\0]"), NULL, 0},
         {BYTES("\xff\xfe\x01\x02"), BYTES("\xff\xfe\x01\x02")},
         {BYTES("ada\n"), BYTES("ada\n")},
         {BYTES(""), BYTES("")},
@@ -31,8 +31,10 @@ TEST(json_arrives_as_utf8_and_other_bytes_as_they_are)
         int fd = mkstemp(path);
         assert_int_equal(write(fd, cases[i].saved, cases[i].saved_size), cases[i].saved_size);
         (void)close(fd);
-        assert_true(args_file_read(path, &args));
+        bool is_read = args_file_read(path, &args);
         (void)unlink(path);
+        assert_int_equal(is_read, cases[i].args != NULL);
+        if (!is_read) continue;
         assert_int_equal(args.size, cases[i].args_size);
         assert_memory_equal(args.data, cases[i].args, args.size);
         buffer_release(&args);

@@ -279,12 +279,12 @@ TEST(the_last_nodes_and_the_first_token_file_apply)
     (void)unsetenv("KATHIKON_TOKEN_FILE");
 }
 
-TEST(lines_that_releases_ignored_in_the_file_of_a_node_stay_ignored)
+TEST(every_syntax_applies_in_the_file_of_a_node)
 {
     struct cli cli = {.argc = 0};
     assert_true(configure(&cli, "nodes = a ; b\nnodes: c\ntimeout = 1s ; comment\ndata = /d\n"));
-    assert_string_equal(cli.nodes, "a ; b");
-    assert_int_equal(cli.timeout_ms, 30000);
+    assert_string_equal(cli.nodes, "c");
+    assert_int_equal(cli.timeout_ms, 1000);
 }
 
 TEST(the_environment_wins_over_the_file_and_a_flag_over_both)

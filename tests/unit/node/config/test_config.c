@@ -272,8 +272,10 @@ static const struct {
     bool in_file_only;
 } typed[] = {
     {"data", "\"/d e\"", "/d e", false},
-    {"data", "“/d”", "/d", false},
-    {"data", "/d\xc2\xa0", "/d", false},
+    {"data", "“/d”", "data starts with the typographic quote U+201C", false},
+    {"data", "/d\xc2\xa0", "data ends with the invisible character U+00A0", false},
+    {"data", "/café", "/café", false},
+    {"listen_http", "", "", false},
     {"data", "/d\r", "/d", false},
     {"data", "~/d", "use an absolute path", false},
     {"members", "1=127.0.0.1:7;2=127.0.0.1:8", "1=127.0.0.1:7 2=127.0.0.1:8", false},

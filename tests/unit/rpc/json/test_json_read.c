@@ -133,7 +133,6 @@ TEST(test_an_error_says_what_and_where)
         {"\"a\tb\"", "invalid JSON: unescaped control character in a string (column 3)"},
         {"", "invalid JSON: expected a value (column 1)"},
         {"{\"a\":1,", "invalid JSON: the text ends too early (expected a key in double quotes)"},
-        {"\xff\xfe{", "invalid JSON: the text is UTF-16; save it as UTF-8"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct slice value;
@@ -141,6 +140,14 @@ TEST(test_an_error_says_what_and_where)
         assert_int_equal(json_check(slice_text(cases[i][0]), 64, &value, &err), KTH_ERR_FORMAT);
         assert_string_equal(err.text, cases[i][1]);
     }
+}
+
+TEST(test_an_error_names_utf16)
+{
+    struct slice value;
+    struct error err;
+    assert_int_equal(json_check(slice_of("\xff\xfe{\0}\0", 6), 64, &value, &err), KTH_ERR_FORMAT);
+    assert_string_equal(err.text, "invalid JSON: the text is UTF-16 or binary; save it as UTF-8");
 }
 
 TEST(test_levels_are_bounded)

@@ -1,28 +1,55 @@
 #include "rpc/json/user_input.h"
 #include "tests/support/test.h"
 
-TEST(what_nobody_sees_around_a_text_and_quotes_are_no_part_of_it)
+TEST(job_data_loses_invisible_characters_but_no_quotes)
 {
-    static const char *const cases[][3] = {
-        /* typed, bare, plain */
-        {"a", "a", "a"},
-        {"", "", ""},
-        {" \t\r\n", "", ""},
-        {"\xef\xbb\xbf a b\r\n", "a b", "a b"},
-        {"\xc2\xa0 a\xe2\x80\x8b"
-         " ",
-         "a", "a"},
-        {"\" a\"", "\" a\"", "a"},
-        {" “a”", "“a”", "a"},
-        {"„a“", "„a“", "a"},
-        {"'a', 'b'", "'a', 'b'", "'a', 'b'"},
-        {"\"", "\"", "\""},
-        {"it's", "it's", "it's"},
-    };
+    static const char *const cases[][2] = {{"", ""},
+                                           {" \t\r\n", ""},
+                                           {"\xef\xbb\xbf a b\r\n", "a b"},
+                                           {"\xc2\xa0 a\xe2\x80\x8b ", "a"},
+                                           {"\" a\"", "\" a\""},
+                                           {" “a”", "“a”"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct slice text = slice_text(cases[i][0]);
-        assert_true(slice_equal(user_input_bare(text), slice_text(cases[i][1])));
-        assert_true(slice_equal(user_input_plain(text), slice_text(cases[i][2])));
+        assert_true(slice_equal(user_input_bare(slice_text(cases[i][0])), slice_text(cases[i][1])));
+    }
+}
+
+TEST(a_setting_loses_whitespace_and_one_pair_of_ascii_quotes)
+{
+    static const char *const cases[][2] = {{"", ""},
+                                           {" \t\r\n\v\f", ""},
+                                           {"''", ""},
+                                           {"\xef\xbb\xbf \" a b\" \r\n", "a b"},
+                                           {"\"'a'\"", "'a'"},
+                                           {"\"a'", "\"a'"},
+                                           {"\"", "\""},
+                                           {"/srv/café", "/srv/café"},
+                                           {"à", "à"},
+                                           {"日本😀", "日本😀"},
+                                           {"/“x”\xc2\xa0/y", "/“x”\xc2\xa0/y"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char why[USER_INPUT_WHY_SIZE];
+        struct slice value;
+        assert_true(user_input_setting(slice_text(cases[i][0]), &value, why));
+        assert_true(slice_equal(value, slice_text(cases[i][1])));
+    }
+}
+
+TEST(a_stray_character_around_a_setting_is_an_error_that_shows_it)
+{
+    static const char *const cases[][2] = {
+        {" “a”", "starts with the typographic quote U+201C; remove it"},
+        {"a»\n", "ends with the typographic quote U+00BB; remove it"},
+        {"「a」", "starts with the typographic quote U+300C; remove it"},
+        {"\"a\xe2\x80\x8b \"", "ends with the invisible character U+200B; remove it"},
+        {"\xc2\xa0", "starts with the invisible character U+00A0; remove it"},
+        {"\xef\xbb\xbf\xef\xbb\xbf/", "starts with the invisible character U+FEFF; remove it"},
+        {"caf\xe9", "is not valid UTF-8; save it as UTF-8"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char why[USER_INPUT_WHY_SIZE];
+        struct slice value;
+        assert_false(user_input_setting(slice_text(cases[i][0]), &value, why));
+        assert_string_equal(why, cases[i][1]);
     }
 }
 

@@ -10,34 +10,33 @@ static struct config_line parse(const char *text)
     return config_line_parse(copy);
 }
 
-static void expect_setting(const char *text, const char *key, const char *value, bool is_plain)
+static void expect_setting(const char *text, const char *key, const char *value)
 {
     struct config_line line = parse(text);
     assert_int_equal(line.kind, CONFIG_LINE_SETTING);
     assert_string_equal(line.key, key);
     assert_string_equal(line.value, value);
-    assert_int_equal(line.is_plain, is_plain);
 }
 
 TEST(the_first_separator_ends_the_key)
 {
-    expect_setting(" \tmembers = 1=a:2 \r\n", "members", "1=a:2", true);
-    expect_setting("members:1=a:2", "members", "1=a:2", false);
-    expect_setting("data = ' a '", "data", "' a '", true);
-    expect_setting("data=", "data", "", true);
+    expect_setting(" \tmembers = 1=a:2 \r\n", "members", "1=a:2");
+    expect_setting("members:1=a:2", "members", "1=a:2");
+    expect_setting("data = ' a '", "data", "' a '");
+    expect_setting("data=", "data", "");
 }
 
 TEST(a_semicolon_starts_a_comment_only_after_white_space)
 {
-    expect_setting("data = a;b #c", "data", "a;b #c", true);
-    expect_setting("data = a\t;b ;c", "data", "a", false);
-    expect_setting("color = ; b", "color", "", false);
+    expect_setting("data = a;b #c", "data", "a;b #c");
+    expect_setting("data = a\t;b ;c", "data", "a");
+    expect_setting("color = ; b", "color", "");
 }
 
 TEST(the_nodes_and_the_token_file_run_to_the_end_of_the_line)
 {
-    expect_setting("NODES = a ; b\n", "NODES", "a ; b", true);
-    expect_setting("token_file = ;a ;", "token_file", ";a ;", true);
+    expect_setting("NODES = a ; b\n", "NODES", "a ; b");
+    expect_setting("token_file = ;a ;", "token_file", ";a ;");
 }
 
 TEST(other_lines_are_not_settings)
