@@ -8,7 +8,7 @@ mkdir system newest
 for bin in system newest; do
   cp "$root/deploy/setup" $bin/kathikon-setup
   ln -s "$root/deploy/tls/make-certs" $bin/kathikon-make-certs
-  ln -s "$kathikon" $bin
+  ln -s "$kathikon" "$kathikond" $bin
 done
 ln -s "$newest/bin/openssl" newest
 newest/openssl version | matches '^OpenSSL 4' || fail "conda-forge has installed $(newest/openssl version)"

@@ -6,6 +6,7 @@ mkdir "$scratch"/{bin,desk,dying}
 cd "$scratch/desk" || exit 1
 cp "$root/deploy/setup" ../bin/kathikon-setup
 ln -s "$root/deploy/tls/make-certs" ../bin/kathikon-make-certs
+ln -s "$kathikond" ../bin
 # The hosts of this test do not exist, so this CLI connects to none. Its cluster responds if the file "running" exists.
 cat >../bin/kathikon <<SH
 #!/bin/sh
@@ -133,9 +134,10 @@ passed 'a cluster with standbys that has responded cannot bootstrap again until 
 printf '# A comment\r\n Grace: 4s ; another\r\nlisten_http =\nelection_timeout=500' >moved/settings.conf
 printf '%s\n' 'election_timeout = 4000' 'data = /mnt/node' >moved/settings-3.conf
 works add moved q4
-own() { tar -xOf "moved/node-$1.tar" kathikond.conf | grep -E '^(grace|listen_http|election_timeout)' | xargs; }
+own() { tar -xOf "moved/node-$1.tar" kathikond.conf | grep -E '^( Grace|listen_http|election_timeout)' | xargs; }
 for id in 1 2 3 4; do
-  [ "$(own $id)" = "grace = 4s listen_http = election_timeout = $((id == 3 ? 4000 : 500))" ] || fail "node $id has $(own $id)"
+  if [ $id = 3 ]; then timeout=' = 4000'; else timeout='=500'; fi
+  [ "$(own $id)" = "Grace: 4s ; another listen_http = election_timeout$timeout" ] || fail "node $id has $(own $id)"
 done
 tar -xOf moved/node-3.tar backup.conf | matches -x KATHIKON_TOKEN_FILE=/mnt/node/pass || fail 'the backup reads another directory'
 while IFS='|' read -r text message; do
@@ -145,6 +147,7 @@ done <<'CASES'
 grace|expected 'key = value'
 members = 1=a:1|chooses that setting
 bootstrap = yes|chooses that setting
-grace = 1s\nGRACE = 2s|sets grace twice
+grace = 1s\nGRACE = 2s|grace is already set on line 1
+grase = 1s|did you mean grace?
 CASES
 passed "every archive has the operator's settings"
