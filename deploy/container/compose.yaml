@@ -27,6 +27,8 @@ x-node: &node
     # Keep this below half of mem_limit, because installing a snapshot briefly doubles the memory for jobs.
     KATHIKON_STATE_MAX: 384M
     KATHIKON_INSECURE: "yes"
+    # To keep a rollback open during an upgrade, set this variable to the current feature level in the file .env.
+    KATHIKON_HOLD_LEVEL: ${KATHIKON_HOLD_LEVEL:-}
   healthcheck:
     test: [CMD, kathikon, --timeout, 3s, stats]
     interval: 10s

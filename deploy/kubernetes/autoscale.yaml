@@ -15,15 +15,11 @@ spec:
       metricType: AverageValue
       metadata:
         serverAddress: http://prometheus-operated.monitoring.svc:9090
-        # The running jobs, plus the due jobs unless the queue is paused, as the leader reports them. Nodes up to
-        # release 0.6.0 do not report due retries, so the query then counts their available jobs.
+        # The running jobs, plus the due jobs unless the queue is paused, as the leader reports them.
         query: >-
           sum(
             kathikon_jobs{kathikon_cluster="jobs/kathikon", queue="mail", state="executing"}
-            + ignoring (state) (
-              (kathikon_queue_due_jobs or ignoring (state) kathikon_jobs{state="available"})
-              * ignoring (state) (1 - kathikon_queue_paused)
-            )
+            + ignoring (state) kathikon_queue_due_jobs * (1 - kathikon_queue_paused)
             and ignoring (queue) kathikon_is_leader == 1
           )
         # Jobs per pod. With the worker's --concurrency, each job gets a slot. A higher value lets jobs wait.

@@ -170,19 +170,15 @@ groups:
           summary: "Finished jobs are evicted after only {{ $value | humanizeDuration }}"
           description: "Clients that read a result later will not find the job. See docs/runbooks/limits.md."
       - alert: KathikonRoomShort
-        # Evictable records do not count, except on nodes before release 0.6.0, which report only the total.
-        expr: >-
-          max by (kathikon_cluster) (kathikon_usage_needed{limit="state_max"} / kathikon_usage_max
-          or ignoring (limit) kathikon_state_bytes / kathikon_state_bytes_max) > 0.9
+        # Evictable records do not count.
+        expr: max by (kathikon_cluster) (kathikon_usage_needed{limit="state_max"} / kathikon_usage_max) > 0.9
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Jobs use over 90% of the memory limit, and new jobs will be rejected at 100%"
           description: "Run kathikon stats to see the cause, or raise state_max on every node. See docs/runbooks/limits.md."
       - alert: KathikonPayloadsNearLimit
-        expr: >-
-          max by (kathikon_cluster) (kathikon_usage_needed{limit="payload_max"} / kathikon_usage_max
-          or ignoring (limit) kathikon_payload_bytes / (kathikon_payload_bytes_max > 0)) > 0.9
+        expr: max by (kathikon_cluster) (kathikon_usage_needed{limit="payload_max"} / kathikon_usage_max) > 0.9
         for: 1m
         labels: {severity: critical}
         annotations:

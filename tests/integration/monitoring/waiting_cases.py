@@ -105,10 +105,8 @@ def main():
     alerts = expect('group by (alertname, queue) (ALERTS{alertstate="firing", queue!=""})',
                     [(f'{{alertname="KathikonJobsWait", queue="{name}"}}', 1) for name, (_, _, fires, _) in cases.items() if fires])
     print(json.dumps({"rule_files": [str(ROOT / "deploy/monitoring/alerts.yaml")], "tests": [
-        {"name": "this release", "interval": "1m", "input_series": series,
+        {"name": "waiting jobs", "interval": "1m", "input_series": series,
          "promql_expr_test": [alerts, *(expect_backlog(name, count) for name, (_, count, _, _) in cases.items())]},
-        {"name": "release 0.6.0", "interval": "1m", "input_series": [one for one in series if "queue_due_jobs" not in one["series"]],
-         "promql_expr_test": [expect_backlog("busy_workers-2", 2), expect_backlog("paused-1", 1), expect_backlog("backoff-0", 0)]},
     ]}))
 
 

@@ -15,7 +15,7 @@ call="${0##*/} $*"
 echo "$call" >>calls
 case $call in
 'id -u') echo 1000 ;;
-'sudo env '* | 'sudo dnf '* | 'sudo rm -v /etc/apt/sources.list.d/'*) exec "$@" ;;
+'sudo env '* | 'sudo dnf '*) exec "$@" ;;
 'sudo tee '*) cat ;;
 dpkg-query*) grep -qxF "${!#}" installed && echo ' installed' ;;
 rpm*) grep -qxF "${!#}" installed ;;
@@ -53,12 +53,11 @@ system ubuntu debian 0.22.0-1 && expect --check libcmocka-dev 'libraft-dev|chrom
 system debian '' 0.22.1-1 && expect --run libraft-dev libcmocka-dev
 passed 'apt installs libraft only if it has the right version'
 
-touch sources/kathikon-backports.sources
 system debian '' 0.15.0-1 && expect --run libuv1-dev libraft-dev
 touch sources/other.sources
 ! install_deps --test || fail 'a failed update is ignored'
 rm sources/other.sources || fail "the user's own source was removed"
-passed 'Debian 12 needs no backports, and loses the broken source that an earlier release added'
+passed 'Debian 12 needs no backports, and a failed update is an error'
 
 builder=codeready-builder-for-rhel-9-x86_64
 system fedora '' fedora updates && expect --test libcmocka-devel '--enablerepo.*|.*-dev'

@@ -38,7 +38,7 @@ fi
 # The environment of each node, as a manifest gives it, is taken by --check-config.
 cat >"$scratch/environments.py" <<'PYTHON'
 import sys, yaml
-compose = yaml.safe_load(open(sys.argv[1]))
+compose = yaml.safe_load(open(sys.argv[1]).read().replace('${KATHIKON_HOLD_LEVEL:-}', '""'))
 for name, service in sorted(compose['services'].items()):
     print(' '.join("'%s=%s'" % pair for pair in sorted(service['environment'].items())))
 documents = {d['kind']: d for d in yaml.safe_load_all(open(sys.argv[2]))}

@@ -24,12 +24,6 @@ node() {
   sh "${0%/*}/node.sh" "$@"
 }
 
-# The image can be older than the chart, and release 0.4.0 rejects --json.
-inspect() {
-  if node --json --help >/dev/null 2>&1; then set -- --json; fi
-  node "$@" --force-new-cluster ask
-}
-
 # Builds the new data directory next to the old one, so that a failed download or a corrupt backup changes nothing.
 restore() { # FILE
   [ -n "$BACKUP_REMOTE" ] || die "cannot restore '$1', because the chart's value backup.remote is not set"
@@ -68,7 +62,7 @@ fi
 # If kathikond rejects a forced recovery or a rejoin, it prints the reason and the node starts with its data. The request
 # still counts as performed, because it must not take effect at some later restart.
 case "$action ${argument:+ARGUMENT}" in
-'inspect ') inspect 2>&1 || true ;; # A report exits with 64.
+'inspect ') node --json --force-new-cluster ask 2>&1 || true ;; # A report exits with 64.
 'force-new-cluster ARGUMENT') node --force-new-cluster "$argument" || echo 'recovery: the forced recovery was rejected' ;;
 'rejoin ') node --rejoin || echo 'recovery: the rejoin was rejected' ;;
 'restore ARGUMENT') restore "$argument" ;;

@@ -29,11 +29,11 @@ needs_token() { # NAME
   esac
 }
 
-# Prints the permission that replaces `metrics`, the placeholder of the ServiceMonitor's user. `monitor` needs feature level 6. A user
-# that already has `inspect` keeps it, because other programs may share its access token.
+# Prints the permission that replaces `metrics`, the placeholder of the ServiceMonitor's user. A user that already has `inspect`
+# keeps it, because other programs may share its access token.
 metrics_permission() {
-  case $stats$users in
-  *'"level":'[1-5],* | *'"name":"prometheus","rights":["inspect:*"'*) echo 'inspect:*' ;;
+  case $users in
+  *'"name":"prometheus","rights":["inspect:*"'*) echo 'inspect:*' ;;
   *) echo 'monitor:*' ;;
   esac
 }
@@ -52,7 +52,6 @@ set_user() { # NAME PERMISSION...
 # This query waits until the cluster has a leader, and checks the administrator's token.
 users=$(kathikon --json users)
 status=$(kathikon --json cluster status)
-stats=$(kathikon --json stats)
 
 for node in 5 4; do
   if [ "$node" -gt "$replicas" ] && is_member "$node"; then kathikon --yes cluster remove "$node"; fi
