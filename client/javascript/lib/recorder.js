@@ -7,7 +7,6 @@ import {Job, newBody, newId, parseEnqueueArgs, whole, withId} from "./job.js";
 import {warnNames} from "./options.js";
 import {ofError, ofResult, runnable} from "./outcome.js";
 import {paged} from "./results.js";
-import {WAITING} from "./selection.js";
 import {Spool} from "./spool.js";
 import {Transport} from "./transport.js";
 
@@ -133,7 +132,7 @@ class Recorded extends Array {
   answer(method, path, body) {
     const isWrite = recordable.some((known) => known.test(`${method} ${path}`)) && !(body && body.where && body.dry);
     if (!isWrite) throw new Error(`${method} ${path} needs a real response, which recorded() cannot provide; use node()`);
-    for (const one of perState(path, body)) this.calls.push({method, path, body: one});
+    this.calls.push({method, path, body});
     const [, id, verb] = /^\/v1\/batches\/([^/]+)\/(\w+)$/.exec(path) || [];
     if (this.batches.has(id)) Object.assign(this.batches.get(id), {isClosed: true}, verb === "cancel" && {isCancelled: true});
     if (path !== "/v1/batches" || !body) return {};
@@ -147,14 +146,6 @@ class Recorded extends Array {
     if (options.twice) this._deduplicate();
     await new Run(this, worker, options).all();
   }
-}
-
-// Returns the bodies to record. A bulk action has one for each state, and a cancel of running jobs repeats the waiting states.
-function perState(path, body) {
-  const {states, ...where} = (body && body.where) || {};
-  if (!Array.isArray(states)) return [body];
-  const repeats = path === "/v1/jobs/cancel" && states.includes("executing") ? states.filter((state) => WAITING.includes(state)) : [];
-  return [...states, ...repeats].map((state) => ({...body, where: {...where, state}}));
 }
 
 // Records all clients' requests while `test(jobs)` runs. Enqueued jobs go into `jobs` and other writes into

@@ -10,6 +10,8 @@ test("changes are recorded, but a count needs a node", () => recorded(async (job
   assert.deepEqual(await client.jobs({tag: "a"}).retryAll(), {done: 0, refused: 0});
   await assert.rejects(client.jobs().count(), /real response/);
   assert.deepEqual(jobs.calls.map(({path}) => path), ["/v1/declare", "/v1/jobs/retry"]);
+  await client.jobs({tag: "a"}).cancelAll();
+  assert.deepEqual(jobs.calls.slice(2).map(({body}) => body.where), [{tag: "a", states: ["scheduled", "retryable", "available", "executing"]}]);
 }));
 
 test("values that JSON would drop are rejected", () => recorded(async () => {

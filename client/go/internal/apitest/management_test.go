@@ -24,4 +24,6 @@ func TestASelectionIsReusableAndItsChangesAreRecorded(t *testing.T) {
 	if _, err := mail.Count(context.Background()); err == nil || len(recorder.Calls()) != 2 {
 		t.Errorf("a count gives %v, and the calls are %v", err, recorder.Calls())
 	}
+	must(mail.CancelAll(context.Background()))
+	expect(t, "[POST /v1/jobs/cancel]", recorder.Calls()[2:])
 }

@@ -59,8 +59,7 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 		if found := r.batches[match[1]]; found != nil && found.state != "cancelled" {
 			found.state = map[string]string{"close": "closed", "cancel": "cancelled"}[match[2]]
 		}
-	case manageCall.MatchString(call) && r.addChange(call, request.Body):
-		return object{}, nil
+	case manageCall.MatchString(call) && !isCount(call, request.Body):
 	case !plainCall.MatchString(call):
 		return nil, fmt.Errorf("%s needs a real response, which Recorded cannot provide; use Node", call)
 	}
@@ -68,27 +67,10 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 	return object{}, nil
 }
 
-// addChange records a management call, or returns false for a count. It records a bulk action once for each
-// state, and a cancel of running jobs repeats the waiting states. The caller must hold the lock.
-func (r *Recorder) addChange(call string, source io.Reader) bool {
-	var body struct {
-		Dry   bool
-		Where struct{ States []string }
-	}
-	isCancel := call == "POST /v1/jobs/cancel"
-	if source != nil && json.NewDecoder(source).Decode(&body) == nil && isCancel && body.Dry {
-		return false
-	}
-	count := len(body.Where.States)
-	for i, state := range body.Where.States {
-		if isCancel && state == "executing" {
-			count += i // a selection lists its waiting states first
-		}
-	}
-	for i := 0; i == 0 || i < count; i++ {
-		r.calls = append(r.calls, call)
-	}
-	return true
+// isCount reports whether a request counts jobs, which is the dry run of a cancel.
+func isCount(call string, source io.Reader) bool {
+	var body struct{ Dry bool }
+	return call == "POST /v1/jobs/cancel" && source != nil && json.NewDecoder(source).Decode(&body) == nil && body.Dry
 }
 
 func firstAttempt() kathikon.Info { return kathikon.Info{Queue: "default", Attempt: 1, MaxAttempts: 1} }
