@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"kathikon.example/kathikon.git/client/go/internal/setting"
 )
 
 const httpPortOffset = 80 // default offset of a node's HTTP port from its client port
@@ -35,34 +37,64 @@ type Config struct {
 	HTTP http.RoundTripper `json:"-"`
 }
 
+// settingReader reads settings, and keeps the first error.
+type settingReader struct{ err error }
+
+// clean returns the setting without padding and quotes, or "" if it is invalid.
+func (r *settingReader) clean(name, text string) string {
+	value, err := setting.Clean(name, text)
+	if err != nil && r.err == nil {
+		r.err = &Error{Kind: ErrInvalid, Field: name, Detail: err.Error()}
+	}
+	return value
+}
+
+func (r *settingReader) variable(name string) string { return r.clean(name, os.Getenv(name)) }
+
+// fill sets an empty field to an environment variable's value.
+func (r *settingReader) fill(field *string, name string) {
+	if *field == "" {
+		*field = r.variable(name)
+	}
+}
+
 func (c Config) withEnvironment() (_ Config, err error) {
+	var read settingReader
+	// A blank field stays as it is, so that it causes an error instead of selecting the variable.
+	c.URL, c.Token = or(read.clean("URL", c.URL), c.URL), or(read.clean("Token", c.Token), c.Token)
 	if c.Timeout <= 0 {
 		// The default is longer than a failover, but shorter than a web server's timeout.
-		text := or(os.Getenv("KATHIKON_TIMEOUT"), "10s")
+		text := or(read.variable("KATHIKON_TIMEOUT"), "10s")
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {
 			return c, invalid("KATHIKON_TIMEOUT", "expected a duration with a unit, such as 30s or 500ms, not %q", text)
 		}
 	}
 	c.Timeout = shortest(c.Timeout, maxDelay) // keeps the arithmetic on deadlines from overflowing
 	if c.HTTP == nil {                        // a test's jobs must not reach a real relay
-		c.Spool = or(c.Spool, os.Getenv("KATHIKON_SPOOL"))
+		read.fill(&c.Spool, "KATHIKON_SPOOL")
 	}
-	c.CA, c.Cert = or(c.CA, os.Getenv("KATHIKON_TLS_CA")), or(c.Cert, os.Getenv("KATHIKON_TLS_CERT"))
-	c.Key = or(c.Key, os.Getenv("KATHIKON_TLS_KEY"), c.Cert)
+	read.fill(&c.CA, "KATHIKON_TLS_CA")
+	read.fill(&c.Cert, "KATHIKON_TLS_CERT")
+	read.fill(&c.Key, "KATHIKON_TLS_KEY")
+	c.Key = or(c.Key, c.Cert)
 	// A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for the commands that
 	// it runs. The CLI then passes its access token in KATHIKON_USER_TOKEN. KATHIKON_USER_TOKEN is
 	// read last, so that a command can set its own access token.
-	switch named := strings.TrimSpace(os.Getenv("KATHIKON_TOKEN")); {
-	case c.Token != "" || c.TokenFile != "":
-	case strings.Trim(named, "0123456789") != "":
-		c.Token = named
-	case os.Getenv("KATHIKON_TOKEN_FILE") != "":
-		c.TokenFile = os.Getenv("KATHIKON_TOKEN_FILE")
-	default:
-		c.Token = os.Getenv("KATHIKON_USER_TOKEN")
+	if c.Token == "" && c.TokenFile == "" {
+		if named := read.variable("KATHIKON_TOKEN"); strings.Trim(named, "0123456789") != "" {
+			c.Token = named
+		} else if c.TokenFile = read.variable("KATHIKON_TOKEN_FILE"); c.TokenFile == "" {
+			c.Token = read.variable("KATHIKON_USER_TOKEN")
+		}
 	}
-	c.URL = or(c.URL, os.Getenv("KATHIKON_URL"))
-	c.URL, err = c.nodes()
+	var clientPorts string
+	if read.fill(&c.URL, "KATHIKON_URL"); c.URL == "" {
+		clientPorts = or(read.variable("KATHIKON_NODES"), "127.0.0.1")
+	}
+	if read.err != nil {
+		return c, read.err
+	}
+	c.URL, err = c.nodes(clientPorts)
 	return c, err
 }
 
@@ -82,11 +114,11 @@ func or[T comparable](values ...T) T {
 }
 
 // nodes returns the comma-separated HTTP addresses from c.URL. If c.URL is empty, it adds 80 to
-// each client port in KATHIKON_NODES.
-func (c Config) nodes() (string, error) {
+// each port in clientPorts, which is the value of KATHIKON_NODES.
+func (c Config) nodes(clientPorts string) (string, error) {
 	name, list, port, above, scheme := "URL", c.URL, 7680, 0, "http://"
 	if list == "" {
-		name, list, port, above = "KATHIKON_NODES", or(os.Getenv("KATHIKON_NODES"), "127.0.0.1"), 7600, httpPortOffset
+		name, list, port, above = "KATHIKON_NODES", clientPorts, 7600, httpPortOffset
 		if c.CA != "" {
 			scheme = "https://"
 		}
@@ -142,14 +174,17 @@ func (c *Client) authorization() ([]string, error) {
 	if text+file == "" || text != "" && good != nil { // only a file can change
 		return good, nil
 	}
+	var read settingReader
 	if info, err := os.Stat(file); text == "" && err == nil && info.Mode().IsRegular() { // a pipe could be read only once
 		bytes, _ := os.ReadFile(file)
-		text = strings.TrimPrefix(string(bytes), "\ufeff")
+		text = read.clean(file, string(bytes))
 	}
-	if text = strings.TrimSpace(text); tokenForm.MatchString(text) {
+	if tokenForm.MatchString(text) {
 		good = []string{"Bearer " + text}
 		c.token.Store(&good)
-	} else if good == nil && c.fullConfig().Token+file != "" {
+	} else if good == nil && read.err != nil {
+		return nil, read.err
+	} else if good == nil {
 		// Never send text that is not an access token, because it may be an unrelated secret.
 		return nil, invalid("Token", "%s does not contain a valid access token", or(file, "the setting"))
 	}

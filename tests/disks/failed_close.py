@@ -14,7 +14,7 @@ from harness import BUILD, ENVIRONMENT, HANG_S, ROOT, Cluster, reserve_port
 
 GO_PRODUCER = """package main
 
-import ("os"; "kathikon")
+import ("os"; kathikon "kathikon.example/kathikon.git/client/go")
 
 func main() {
     spool, err := kathikon.NewSpool(os.Args[1])
@@ -108,7 +108,8 @@ class SpoolWriters(StoreTest):
 
     def test_go(self) -> None:
         (self.directory / "main.go").write_text(GO_PRODUCER)
-        (self.directory / "go.mod").write_text(f'module producer\ngo 1.19\nrequire kathikon v0.0.0\nreplace kathikon => "{ROOT}/client/go"\n')
+        module = "kathikon.example/kathikon.git/client/go"
+        (self.directory / "go.mod").write_text(f'module producer\ngo 1.19\nrequire {module} v0.0.0\nreplace {module} => "{ROOT}/client/go"\n')
         self.output_of("env", "-C", self.directory, "go", "build", "-trimpath", "-o", "producer", "main.go",
                        GOCACHE=self.output_of("tests/support/go-cache"), GOPROXY="off", GOWORK="off", HOME=str(self.directory))
         self.check_writer(self.directory / "producer", self.mount)

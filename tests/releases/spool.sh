@@ -80,7 +80,7 @@ import (
 	"os"
 	"time"
 
-	"kathikon"
+	kathikon "kathikon.example/kathikon.git/client/go"
 )
 
 func must[T any](value T, err error) T {
@@ -105,7 +105,8 @@ func main() {
 }
 GO
   export HOME=$scratch GOPROXY=off GOFLAGS=-trimpath GOTOOLCHAIN=local GOWORK=off
-  go mod init spool && go mod edit -require=kathikon@v0.0.0 -replace=kathikon="$root/client/go" && go run main.go "$1"
+  module=kathikon.example/kathikon.git/client/go
+  go mod init spool && go mod edit -require="$module@v0.0.0" -replace="$module=$root/client/go" && go run main.go "$1"
 )
 
 spool_elixir() (

@@ -1,7 +1,7 @@
 defmodule ClientTest do
   # it changes the environment
   use ExUnit.Case, async: false
-  alias Kathikon.{Client, Error, Job}
+  alias Kathikon.{Client, Error, Job, Text}
 
   setup do
     clear = fn -> for {"KATHIKON_" <> _ = name, _} <- System.get_env(), do: System.delete_env(name) end
@@ -42,6 +42,40 @@ defmodule ClientTest do
     assert_raise Error, ~r/such as 30s, not "30"/, &Client.new/0
     System.put_env("KATHIKON_TIMEOUT", "2m")
     assert Client.new().timeout == 120_000
+  end
+
+  test "a setting loses its padding and one pair of quotes" do
+    changed = [{"\uFEFF \" a\t\"\r\n", "a"}, {"'a'\v\f", "a"}, {~s("'a'"), "'a'"}, {~s(""), ""}, {~s("a"b"), ~s(a"b)}]
+    unchanged = for text <- [~s("a'), ~s("), "/srv/café", "it’s\u00A0a"], do: {text, text}
+    for {text, value} <- changed ++ unchanged, do: assert(Text.setting!("X", text) == value)
+  end
+
+  test "a variable keeps its bytes in any locale" do
+    script = ~S|IO.write(Base.encode16(Kathikon.Text.variable!("KATHIKON_SPOOL")))|
+    command = ~S|KATHIKON_SPOOL=$(printf "'/\303\240'") exec elixir --erl "$0" -e "$1" 2>/dev/null|
+
+    for encoding <- ["+fnl", "+fnu"],
+        do: assert(System.cmd("sh", ["-c", command, encoding, script]) == {Base.encode16("/à"), 0})
+  end
+
+  test "a stray character or another encoding is an error, in the settings that a client uses" do
+    for name <- ~w(URL NODES TIMEOUT TOKEN TOKEN_FILE USER_TOKEN TLS_CA TLS_CERT TLS_KEY SPOOL) do
+      System.put_env("KATHIKON_#{name}", "«a»")
+      assert_raise Error, "KATHIKON_#{name} starts with the typographic quote U+00AB; remove it", &Client.new/0
+      System.delete_env("KATHIKON_#{name}")
+    end
+
+    assert_raise Error, ~r/^url ends with the invisible character U\+200B;/, fn -> Client.new(url: "'a\u200B '") end
+    file = Path.join(System.tmp_dir!(), Job.new_id())
+
+    for {bytes, why} <- [{<<0xFF, 0xFE, ?k, 0>>, "contains a zero byte"}, {<<"kth_", 0xE9>>, "is not valid UTF-8"}] do
+      File.write!(file, bytes)
+      assert assert_raise(Error, fn -> Client.new(token_file: file) end).message =~ "#{file} #{why}"
+    end
+
+    for unused <- ~w(GROUP URL NODES TOKEN TIMEOUT), do: System.put_env("KATHIKON_#{unused}", "«a»")
+    client = Client.new(url: "'a'", token: " 'kth_a'\n", timeout: 1)
+    assert Client.authorization(client) == [{"Authorization", "Bearer kth_a"}]
   end
 
   test "a token is shown to nodes alone, and a file that has none for the moment leaves the last good one" do

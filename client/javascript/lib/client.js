@@ -11,10 +11,11 @@ import {Job, parseEnqueueArgs, newBody, newId, withId} from "./job.js";
 import {textOf} from "./json.js";
 import {Management} from "./management.js";
 import {warnNames} from "./options.js";
-import {environmentOf, settings} from "./settings.js";
+import {settings} from "./settings.js";
 import {shared} from "./shared.js";
 import {sleep} from "./sleep.js";
 import {Spool, fileNames} from "./spool.js";
+import {trimSetting, variable} from "./text.js";
 import {here} from "./trace.js";
 import {Transport} from "./transport.js";
 import {numberOf, payload} from "./typed.js";
@@ -61,11 +62,10 @@ export class Client extends Management {
   constructor(options = {}) {
     super();
     this.transport = new Transport(settings(options));
-    const environment = environmentOf(process.env);
-    const folder = options.spool || environment.KATHIKON_SPOOL;
+    const folder = options.spool || variable("KATHIKON_SPOOL");
     this.spool = folder ? new Spool(folder) : null;
     this.isSpoolGiven = Boolean(options.spool);
-    this.hasOwnUrl = Boolean(options.url) && options.url !== environment.KATHIKON_URL;
+    this.hasOwnUrl = Boolean(options.url) && trimSetting(options.url) !== trimSetting(process.env.KATHIKON_URL || "");
     this.awayUntil = 0; // spool without trying the cluster until this time; 0 while the cluster responds
     this.coalescer = new Coalescer(this.transport, "/v1/jobs/enqueue");
   }

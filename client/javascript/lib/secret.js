@@ -1,6 +1,7 @@
 // Access tokens: reads and validates the token, which is sent only in the Authorization header.
 import fs from "node:fs";
-import {addressOf, plain} from "./typed.js";
+import {cleanSetting, variable} from "./text.js";
+import {addressOf} from "./typed.js";
 
 const tokenPattern = /^kth[!-~]{1,509}$/;
 
@@ -12,13 +13,13 @@ export function authorization(secret = {}) {
   try {
     if (file) {
       if (!fs.statSync(file).isFile()) throw new Error(`${file} is not a regular file`); // a pipe could be read only once
-      text = fs.readFileSync(file, "utf8");
+      text = cleanSetting(file, fs.readFileSync(file, "utf8"));
     }
     if (text === undefined) return {};
     if (!text.replace) throw new Error(`${where} must be a string`);
     // Never send anything but an access token, because the value could be an unrelated secret.
-    if (!tokenPattern.test(plain(text))) throw new Error(`${file || where} does not contain a valid access token`);
-    secret.good = {Authorization: `Bearer ${plain(text)}`};
+    if (!tokenPattern.test(text)) throw new Error(`${file || where} does not contain a valid access token`);
+    secret.good = {Authorization: `Bearer ${text}`};
   } catch (error) {
     if (!secret.good) throw error;
   }
@@ -27,15 +28,17 @@ export function authorization(secret = {}) {
 
 // Returns {token}, {file} or {} from the options, falling back to the environment.
 export function secretOf({token, tokenFile}, environment) {
-  if (token) return {token};
+  if (token) return {token: token.replace ? cleanSetting("token", token) : token};
   if (tokenFile) return {file: tokenFile};
-  const named = environment.KATHIKON_TOKEN || "";
+  const named = variable("KATHIKON_TOKEN", environment) || "";
   // `kathikon work` passes a numeric lease token to its commands in KATHIKON_TOKEN, so ignore a numeric value. The
   // worker's access token is then in KATHIKON_USER_TOKEN, which is read last so that a command can set its own access
   // token.
   if (!/^\d*$/.test(named)) return {token: named, where: "KATHIKON_TOKEN"};
-  if (environment.KATHIKON_TOKEN_FILE) return {file: environment.KATHIKON_TOKEN_FILE};
-  return environment.KATHIKON_USER_TOKEN ? {token: environment.KATHIKON_USER_TOKEN, where: "KATHIKON_USER_TOKEN"} : {};
+  const file = variable("KATHIKON_TOKEN_FILE", environment);
+  if (file) return {file};
+  const inherited = variable("KATHIKON_USER_TOKEN", environment);
+  return inherited ? {token: inherited, where: "KATHIKON_USER_TOKEN"} : {};
 }
 
 // Returns the error message for when the access token was not sent because the plain HTTP check failed.

@@ -5,7 +5,8 @@ import {Invalid} from "./errors.js";
 import {warnNames, wrongType} from "./options.js";
 import {authorization, secretOf} from "./secret.js";
 import {shared} from "./shared.js";
-import {addressOf, numberOf, plain} from "./typed.js";
+import {cleanSetting, variable} from "./text.js";
+import {addressOf, numberOf} from "./typed.js";
 
 const clientPort = 7600;
 export const httpPortOffset = 80; // the default HTTP port is the client port plus this offset
@@ -14,14 +15,14 @@ const units = {ms: 1, s: 1000, sec: 1000, m: 60000, min: 60000, h: 3600000, d: 8
 
 // Parses a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and returns milliseconds.
 export function parseDuration(text, name) {
-  const found = /^(\d+)\s*(ms|s|sec|m|min|h|d|w)$/.exec(plain(text));
+  const found = /^(\d+)\s*(ms|s|sec|m|min|h|d|w)$/.exec(text);
   if (!found) throw new Invalid(`${name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not ${JSON.stringify(text)}`, {field: name});
   return Number(found[1]) * units[found[2]];
 }
 
 // Parses a list such as `http://a:7680,http://b:7680`. An address without a scheme defaults to HTTP and `port`.
 export function parseUrl(text, port = clientPort + httpPortOffset) {
-  const parts = plain(text).split(/[\s,;]+/).filter(Boolean);
+  const parts = text.split(/[\s,;]+/).filter(Boolean);
   if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
   return parts.map((part) => {
     const bare = !part.includes("://");
@@ -50,27 +51,20 @@ export function parseNative(text, tls) {
   throw new Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", {field: "url"});
 }
 
-// Returns the KATHIKON_ variables, without surrounding quotes and invisible characters.
-export function environmentOf(variables) {
-  const names = Object.keys(variables).filter((name) => name.startsWith("KATHIKON_"));
-  return Object.fromEntries(names.map((name) => [name, plain(variables[name] || "")]));
-}
-
 // Builds the settings from the options, falling back to the environment.
-export function settings(options = {}, variables = process.env) {
+export function settings(options = {}, environment = process.env) {
   warnNames(options, ["url", "timeoutMs", "token", "tokenFile", "tls", "spool"], "client");
   const {url, timeoutMs, token, tokenFile, tls = {}} = options;
   warnNames(tls, ["ca", "cert", "key"], "TLS");
-  const environment = environmentOf(variables);
   const files = {
-    ca: tls.ca || environment.KATHIKON_TLS_CA,
-    cert: tls.cert || environment.KATHIKON_TLS_CERT,
-    key: tls.key || environment.KATHIKON_TLS_KEY,
+    ca: tls.ca || variable("KATHIKON_TLS_CA", environment),
+    cert: tls.cert || variable("KATHIKON_TLS_CERT", environment),
+    key: tls.key || variable("KATHIKON_TLS_KEY", environment),
   };
   if (url && !url.replace) throw wrongType("url", "a string of comma-separated addresses", url);
-  const given = url || environment.KATHIKON_URL;
-  const nodes = given ? parseUrl(given) : parseNative(environment.KATHIKON_NODES || "127.0.0.1", Boolean(files.ca));
-  const text = environment.KATHIKON_TIMEOUT;
+  const given = url ? cleanSetting("url", url) : variable("KATHIKON_URL", environment);
+  const nodes = url || given ? parseUrl(given) : parseNative(variable("KATHIKON_NODES", environment) || "127.0.0.1", Boolean(files.ca));
+  const text = timeoutMs === undefined && variable("KATHIKON_TIMEOUT", environment);
   const usual = text ? parseDuration(text, "KATHIKON_TIMEOUT") : usualTimeoutMs;
   // defineJob() sets isNamedByTask. Such a client keeps the URL of a test node, so that a test can use several clusters.
   const isTestNode = (node) => shared.testAddresses.includes(addressOf(node));

@@ -4,16 +4,6 @@ import {Buffer} from "node:buffer";
 // Detects a timestamp in seconds. As milliseconds, these values would fall between 1970 and 1974.
 const isOfSeconds = (ms) => ms > 1e8 && ms < 1.5e11;
 const iso = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)? ?(Z|[+-]\d\d:?\d\d)$/i;
-const invisible = /^[\s\u200b]+|[\s\u200b]+$/g;
-const quotes = ['""', "''", "\u201c\u201d", "\u2018\u2019", "\u201e\u201c", "\u201e\u201d", "\u00ab\u00bb"];
-
-// Strips surrounding quotes and invisible characters from a setting, as the node and the CLI do.
-export function plain(setting) {
-  const text = setting.replace(invisible, "");
-  const inner = text.slice(1, -1);
-  const isQuoted = text.length > 1 && quotes.includes(text[0] + text.slice(-1)) && !inner.includes(text.slice(-1));
-  return isQuoted ? inner.replace(invisible, "") : text;
-}
 
 // Formats a node's address, with brackets around an IPv6 address.
 export const addressOf = ({host, port}) => (String(host).includes(":") ? `[${host}]:${port}` : `${host}:${port}`);
@@ -46,6 +36,7 @@ export function countOf(value, name, least, options) {
   return count;
 }
 
+// Returns the text of a stored payload that is UTF-16 with a byte order mark, or "" for any other bytes.
 function decoded(bytes) {
   const mark = bytes.length % 2 === 0 ? bytes.toString("latin1", 0, 2) : "";
   if (mark === "\xff\xfe") return bytes.toString("utf16le");

@@ -18,6 +18,7 @@ import {idOfKey, laterBody} from "../lib/job.js";
 import {toJson} from "../lib/json.js";
 import {delayed, ofError, ofResult} from "../lib/outcome.js";
 import {parseUrl, settings, authHeader} from "../lib/settings.js";
+import {cleanSetting} from "../lib/text.js";
 import {payload} from "../lib/typed.js";
 import {RetryPolicy} from "../lib/retry_policy.js";
 
@@ -478,9 +479,36 @@ test("an ignored option causes one warning with advice, and the warnings are bou
 });
 
 test("settings are parsed as in the other packages", () => {
-  const found = settings({}, {KATHIKON_URL: ' "a:1; [::1]:2 b:80/"\r', KATHIKON_TIMEOUT: "'2 min'", KATHIKON_TOKEN: "\u201ckth_a\u201d"});
+  const found = settings({}, {KATHIKON_URL: ' "a:1; [::1]:2 b:80/"\r', KATHIKON_TIMEOUT: "'2 min'", KATHIKON_TOKEN: "'kth_a'"});
   assert.deepEqual(found.nodes.map(({host, port}) => [host, port]), [["a", 1], ["::1", 2], ["b", 80]]);
   assert.deepEqual([found.timeoutMs, authHeader(found).Authorization], [120000, "Bearer kth_a"]);
+});
+
+test("a setting loses its padding and one pair of quotes", () => {
+  for (const [text, value] of [
+    ['\ufeff " a\t"\r\n', "a"], ["'a'\v\f", "a"], [`"'a'"`, "'a'"], [`"a'`, `"a'`], ['"', '"'], ['""', ""], ['"a"b"', 'a"b'],
+    ["/srv/café", "/srv/café"], ["it’s\u00a0a", "it’s\u00a0a"],
+  ]) assert.equal(cleanSetting("X", text), value);
+});
+
+test("a stray character or another encoding is an error, in the settings that a client uses", (t) => {
+  const rejects = (options, environment, message) => assert.throws(() => settings(options, environment), {name: "Invalid", message});
+  for (const name of ["URL", "NODES", "TIMEOUT", "TOKEN", "TOKEN_FILE", "USER_TOKEN", "TLS_CA", "TLS_CERT", "TLS_KEY"].map((end) => `KATHIKON_${end}`)) {
+    rejects({}, {[name]: "“a”"}, `${name} starts with the typographic quote U+201C; remove it`);
+  }
+  rejects({url: "'a\u00a0 '"}, {}, "url ends with the invisible character U+00A0; remove it");
+  rejects({token: "\ufeff\ufeffkth_a"}, {}, "token starts with the invisible character U+FEFF; remove it");
+  rejects({url: " "}, {}, "the URL contains no node address");
+  const folder = mkdtempSync(join(tmpdir(), "kathikon-"));
+  t.after(() => rmSync(folder, {recursive: true}));
+  const tokenFile = join(folder, "token");
+  writeFileSync(tokenFile, "\ufeffkth_a", "utf16le");
+  rejects({tokenFile}, {}, `${tokenFile} contains a zero byte, as UTF-16 text does; save it as UTF-8`);
+  writeFileSync(tokenFile, "kth_é", "latin1");
+  rejects({tokenFile}, {}, `${tokenFile} is not valid UTF-8`);
+  // `kathikon work` puts a job's data in variables such as KATHIKON_GROUP.
+  const unused = {KATHIKON_GROUP: "«a»", KATHIKON_URL: "«a»", KATHIKON_TOKEN: "«a»", KATHIKON_TIMEOUT: "«a»"};
+  assert.equal(authHeader(settings({url: "'a'", token: " 'kth_a'\n", timeoutMs: 1}, unused)).Authorization, "Bearer kth_a");
 });
 
 test("the ids in a node's response replace the ids that were sent", async (t) => {

@@ -1,6 +1,7 @@
 // Tests the options of an embedded worker against a real node.
 import assert from "node:assert/strict";
 import {AsyncLocalStorage} from "node:async_hooks";
+import {Buffer} from "node:buffer";
 import {once} from "node:events";
 import process from "node:process";
 import {after, before, test} from "node:test";
@@ -239,6 +240,24 @@ test("a member adds to its closed batch in bulk, and only while it has its lease
   await client.request("POST", `/v1/jobs/${claimed.id}/release`, {token: claimed.token});
   await assert.rejects(asMember(() => client.enqueueMany(members(1))), isClosed);
   assert.equal((await client.request("GET", `/v1/batches/${batch.id}`)).members, 2002);
+});
+
+test("the rule for settings does not apply to stored arguments, and a handler gets JSON that was stored as UTF-16", async (t) => {
+  const wide = (text) => Buffer.from(`\ufeff${text}`, "utf16le");
+  const [json, value] = ['{"to":"“Zoë” 😀"}\r\n', {to: "“Zoë” 😀"}];
+  const unchanged = [wide("no JSON"), wide(json).subarray(2), wide(json).subarray(0, -1), Buffer.from([0, 255]), " 'a' ", "“a”\u200b", "\ufeffa"];
+  const cases = [
+    ...[wide(json), wide(json).swap16(), `\ufeff${json}`, `\u00a0${json}`].map((stored) => [stored, value]),
+    ...unchanged.map((stored) => [stored, stored]),
+  ];
+  const received = new Map();
+  const {worker} = working(t, {queues: ["stored"]});
+  worker.handle("stored", (args, job) => void received.set(job.id, args)).start();
+  for (const [stored, wanted] of cases) {
+    const {id} = await client.request("POST", "/v1/jobs", {worker: "stored", queue: "stored", args_base64: Buffer.from(stored).toString("base64")});
+    await client.result(id, soon);
+    assert.deepEqual(received.get(id), wanted);
+  }
 });
 
 test("a handler module's causes, stray errors and unusable results are reported", async (t) => {

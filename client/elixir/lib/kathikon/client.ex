@@ -7,7 +7,7 @@ defmodule Kathikon.Client do
   each call, or give a `Kathikon.Worker` module the `:client` option.
   """
   import Kathikon.Error, only: [new: 2]
-  alias Kathikon.{Options, Sandbox, Spool}
+  alias Kathikon.{Options, Sandbox, Spool, Text}
 
   @derive {Inspect, only: [:nodes, :timeout]}
   defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit, :owns_spool, :bound]
@@ -49,11 +49,11 @@ defmodule Kathikon.Client do
     options = Keyword.merge(Application.get_all_env(:kathikon), options)
     files = Map.new([:tls_ca, :tls_cert, :tls_key], &{&1, options[&1] || variable(&1)})
     for {key, file} <- files, file && !File.regular?(file), do: raise(new(:invalid, "#{key}: file #{file} not found"))
-    url = options[:url] || variable(:url)
+    url = if options[:url], do: Text.setting!("url", options[:url]), else: variable(:url)
     nodes = if url, do: nodes(url, 7680), else: from_client_ports(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
     if nodes == [], do: raise(new(:invalid, "the URL contains no node address"))
     timeout = timeout(options[:timeout] || variable(:timeout))
-    spool = spool!(options[:spool]) || environment_spool()
+    spool = spool!(options[:spool]) || environment_spool(variable(:spool))
 
     client = %__MODULE__{
       nodes: nodes,
@@ -75,7 +75,7 @@ defmodule Kathikon.Client do
   # Returns the result of new/0, which is cached until the configuration or the environment changes.
   @spec default() :: t()
   def default do
-    inputs = {Enum.map(@settings, &Application.get_env(:kathikon, &1)), Enum.map(Map.keys(@variables), &variable/1)}
+    inputs = {Enum.map(@settings, &Application.get_env(:kathikon, &1)), Enum.map(Map.values(@variables), &:os.getenv/1)}
 
     case :persistent_term.get(__MODULE__, nil) do
       {^inputs, client} -> client
@@ -87,8 +87,7 @@ defmodule Kathikon.Client do
   @spec option_names() :: [atom()]
   def option_names, do: @settings
 
-  defp variable(key),
-    do: with([_ | _] = value <- :os.getenv(@variables[key]), do: List.to_string(value), else: (_ -> nil))
+  defp variable(key), do: Text.variable!(List.to_string(@variables[key]))
 
   defp spool!(directory) do
     if directory && not Sandbox.active?(), do: Spool.check!(directory)
@@ -96,8 +95,8 @@ defmodule Kathikon.Client do
   end
 
   # The variable may be meant for other programs.
-  defp environment_spool do
-    spool!(variable(:spool))
+  defp environment_spool(directory) do
+    spool!(directory)
   rescue
     error in Kathikon.Error -> Options.warn("ignoring KATHIKON_SPOOL: " <> error.message)
   end
@@ -141,18 +140,18 @@ defmodule Kathikon.Client do
     do: for(node <- nodes(text, @client_port), do: %{node | port: node.port + @http_port_offset, tls: tls})
 
   defp secret(options) do
-    token = variable(:token) || ""
-
     cond do
-      options[:token] -> {:token, options[:token]}
+      options[:token] -> {:token, Text.setting!("token", options[:token])}
       options[:token_file] -> {:file, options[:token_file]}
-      # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for its commands.
-      token =~ ~r/\D/ -> {:token, token}
+      token = access_token(variable(:token)) -> {:token, token}
       file = variable(:token_file) -> {:file, file}
       token = variable(:user_token) -> {:token, token}
       true -> nil
     end
   end
+
+  # A numeric KATHIKON_TOKEN is a lease token, which `kathikon work` sets for its commands.
+  defp access_token(text), do: if(text && text =~ ~r/\D/, do: text)
 
   @doc false
   # Returns the Authorization header as a list, which is empty without an access token. A token file
@@ -166,15 +165,22 @@ defmodule Kathikon.Client do
   def authorization(%{secret: {:file, file}}) do
     known = :persistent_term.get({__MODULE__, file}, nil)
     # Require a regular file, because a pipe could be read only once.
-    found = with true <- File.regular?(file), {:ok, text} <- File.read(file), do: bearer(text), else: (_ -> nil)
-    if found && found != known, do: :persistent_term.put({__MODULE__, file}, found)
-    found || known || raise new(:invalid, "#{file} does not contain a valid access token")
+    bytes = with true <- File.regular?(file), {:ok, bytes} <- File.read(file), do: bytes, else: (_ -> "")
+
+    case Text.setting("#{file}", bytes) do
+      {:ok, text} ->
+        found = bearer(text)
+        if found && found != known, do: :persistent_term.put({__MODULE__, file}, found)
+        found || known || raise new(:invalid, "#{file} does not contain a valid access token")
+
+      {:error, error} ->
+        known || raise error
+    end
   end
 
   # Returns nil unless the text is an access token. Any other text is never sent to a node, because
   # it may be an unrelated secret.
   defp bearer(text) do
-    text = text |> String.trim_leading("\uFEFF") |> String.trim()
     if text =~ ~r/\Akth[!-~]{1,509}\z/, do: [{"Authorization", "Bearer " <> text}]
   end
 end

@@ -7,7 +7,7 @@ defmodule Kathikon.Testing do
   error, other workers stay idle, and the spool is off. To test against the cluster that the
   environment names, set `config :kathikon, test_cluster: true`.
   """
-  alias Kathikon.{Client, Error, HTTP, Job, Options, Recorder, Sandbox, Settings}
+  alias Kathikon.{Client, Error, HTTP, Job, Options, Recorder, Sandbox, Settings, Text}
   alias Kathikon.Testing.Nodes
 
   @doc """
@@ -121,7 +121,7 @@ defmodule Kathikon.Testing do
   @spec node(keyword()) :: String.t()
   def node(options \\ []) do
     Options.warn_unknown(options, [:program, :settings], "an option of node/1")
-    program = options[:program] || System.get_env("KATHIKOND", "kathikond")
+    program = options[:program] || Text.variable!("KATHIKOND") || "kathikond"
     directory = Path.join(System.tmp_dir!(), "kathikon-node-#{Job.new_id()}")
     File.mkdir_p!(directory)
     File.write!("#{directory}/conf", "election_timeout = 100\n#{options[:settings]}\n")
@@ -137,11 +137,13 @@ defmodule Kathikon.Testing do
   """
   @spec sandbox_or_node() :: String.t()
   def sandbox_or_node do
-    case System.get_env("KATHIKON_SANDBOX", "") do
-      "" -> __MODULE__.node()
-      control -> use_sandbox(Client.new(url: control), System.fetch_env!("KATHIKON_URL"))
+    case Text.variable!("KATHIKON_SANDBOX") do
+      nil -> __MODULE__.node()
+      control -> use_sandbox(Client.new(url: control), Text.variable!("KATHIKON_URL"))
     end
   end
+
+  defp use_sandbox(_, nil), do: raise(Error.new(:invalid, "KATHIKON_SANDBOX is set, but KATHIKON_URL is not"))
 
   defp use_sandbox(control, url) do
     case HTTP.request(control, hd(control.nodes), ["POST", "/reset", [], ""], [], 300_000) do

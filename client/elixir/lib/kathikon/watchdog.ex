@@ -17,7 +17,7 @@ defmodule Kathikon.Watchdog do
   # Preload the modules for a crash report. On a busy machine, leases could expire while they load.
   @preload [Client, Context, Error, HTTP, JSON, JSONDecoder, Recorder, Sandbox, Transport, Access, Application, Enum] ++
              [List, Map, Process, Regex, String, String.Unicode, System, Task, Task.Supervised, URI] ++
-             [Kathikon.Connector, Kathikon.Nearest, Keyword, Silence, :timer, :gen_tcp, :inet_tcp, :json]
+             [Kathikon.Connector, Kathikon.Nearest, Kathikon.Text, Keyword, Silence, :timer, :gen_tcp, :inet_tcp, :json]
 
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 

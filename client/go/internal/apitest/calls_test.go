@@ -301,6 +301,25 @@ func TestEachConnectionIsAskedOnceBeforeItGetsAToken(t *testing.T) {
 	expect(t, "true", len(there.greetings) >= 2)
 }
 
+func TestAStrayCharacterIsAnErrorInTheSettingsThatAClientUses(t *testing.T) {
+	for _, end := range []string{"URL", "NODES", "TIMEOUT", "TOKEN", "TOKEN_FILE", "USER_TOKEN", "TLS_CA", "TLS_CERT", "TLS_KEY", "SPOOL"} {
+		t.Run(end, func(t *testing.T) {
+			t.Setenv("KATHIKON_"+end, "“a”")
+			_, err := kathikon.NewClient(kathikon.Config{})
+			expect(t, "true kathikon: KATHIKON_"+end+" starts with the typographic quote U+201C; remove it", errors.Is(err, kathikon.ErrInvalid), err)
+		})
+	}
+	for _, blank := range []kathikon.Config{{URL: " "}, {Token: " "}} {
+		_, err := kathikon.NewClient(blank)
+		expect(t, "true", errors.Is(err, kathikon.ErrInvalid))
+	}
+	for _, unused := range []string{"GROUP", "URL", "NODES", "TOKEN", "TIMEOUT"} {
+		t.Setenv("KATHIKON_"+unused, "«a»")
+	}
+	_, err := kathikon.NewClient(kathikon.Config{URL: "'127.0.0.1'", Token: " 'kth_a'\n", Timeout: time.Second})
+	expect(t, "<nil>", err)
+}
+
 func TestTheEnvironmentNamesNodesAndTokens(t *testing.T) {
 	there := serve(t, made)
 	t.Setenv("KATHIKON_URL", there.URL)

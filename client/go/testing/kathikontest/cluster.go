@@ -30,7 +30,7 @@ type Nodes struct {
 func Cluster(t testing.TB, settings ...string) *Nodes {
 	t.Helper()
 	os.Unsetenv("KATHIKON_SPOOL")
-	directory, _ := filepath.Split(os.Getenv("KATHIKOND"))
+	directory, _ := filepath.Split(variable(t, "KATHIKOND"))
 	program, err := exec.LookPath(directory + "kathikon")
 	if err != nil {
 		program = "kathikon"

@@ -11,7 +11,19 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"kathikon.example/kathikon.git/client/go/internal/setting"
 )
+
+// variable returns the setting in an environment variable, and fails the test if it is invalid.
+func variable(t testing.TB, name string) string {
+	t.Helper()
+	value, err := setting.Variable(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
 
 // Node starts a single-node cluster for this test and returns its URL. It runs $KATHIKOND, or
 // kathikond from the PATH. The node exits when the test ends, even if the test process is killed.
@@ -22,7 +34,7 @@ import (
 func Node(t testing.TB) string {
 	t.Helper()
 	os.Unsetenv("KATHIKON_SPOOL") // parallel tests cannot use t.Setenv
-	program := os.Getenv("KATHIKOND")
+	program := variable(t, "KATHIKOND")
 	if program == "" {
 		program = "kathikond"
 	}
@@ -76,10 +88,11 @@ func Node(t testing.TB) string {
 // returns the sandbox's URL. Such tests must run serially and uncached: go test -p 1 -count 1.
 func SandboxOrNode(t testing.TB) string {
 	t.Helper()
-	sandbox, url := os.Getenv("KATHIKON_SANDBOX"), os.Getenv("KATHIKON_URL")
+	sandbox := variable(t, "KATHIKON_SANDBOX")
 	if sandbox == "" {
 		return Node(t)
 	}
+	url := variable(t, "KATHIKON_URL")
 	if url == "" {
 		t.Fatal("KATHIKON_SANDBOX is set, but KATHIKON_URL is not")
 	}

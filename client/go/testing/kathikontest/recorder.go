@@ -1,8 +1,5 @@
 // Package kathikontest helps test programs that use kathikon. It can record enqueued jobs without a
 // cluster, or start real nodes.
-//
-// Import it from the directory testing/kathikontest. The copy in the directory kathikontest compiles
-// only in programs that import the module by its short path, "kathikon".
 package kathikontest
 
 import (

@@ -7,7 +7,7 @@ defmodule Kathikon.Testing.Nodes do
   `Kathikon.Error` on failure.
   """
   @behaviour GenServer
-  alias Kathikon.{Client, Error, JSON, Sandbox}
+  alias Kathikon.{Client, Error, JSON, Sandbox, Text}
 
   # A separate process owns the port of `kathikon sandbox`, so that any process can send commands.
   defstruct [:url, :owner]
@@ -51,7 +51,7 @@ defmodule Kathikon.Testing.Nodes do
   end
 
   defp program! do
-    beside = String.replace(System.get_env("KATHIKOND", ""), ~r{[^/]*$}, "kathikon", global: false)
+    beside = String.replace(Text.variable!("KATHIKOND") || "", ~r{[^/]*$}, "kathikon", global: false)
 
     if(beside =~ "/" and File.regular?(beside), do: beside, else: System.find_executable("kathikon")) ||
       raise Error.new(:unavailable, "the program kathikon is neither next to $KATHIKOND nor on the PATH")
