@@ -2293,7 +2293,7 @@ paths:
               example:
                 {counts: {scheduled: 0, available: 1, executing: 0, retryable: 0, completed: 0, cancelled: 0, discarded: 0}, queues: 1,
                  sessions: 1, tombstones: 0, enqueued: 1, completed_total: 0, failed_total: 0, expired_total: 0, applied_index: 17,
-                 wall_ms: 1797740008014, state_bytes: 4711, level: 5, level_known: 5,
+                 wall_ms: 1797740008014, state_bytes: 4711, level: 10, level_known: 10,
                  nodes: [{id: 1, role: voter, leader: true, self: true, connected: true, state: leader, term: 1, last_index: 17,
                           applied_index: 17, lag_ms: 0, peer_address: '127.0.0.1:7700', client_address: '127.0.0.1:7600',
                           vitals: {age_ms: 1200, version: 0.11.0, start_at_ms: 1797740000000, applied_index: 17,
@@ -2384,7 +2384,7 @@ paths:
                 additionalProperties: false
                 required: [before, level]
                 properties: {before: {type: integer, format: int32}, level: {type: integer, format: int32}}
-              example: {before: 9, level: 9}
+              example: {before: 10, level: 10}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes/{id}:
     parameters: [{$ref: '#/components/parameters/NodeId'}]
