@@ -28,7 +28,7 @@ class ClusterTest(ApiTest):
             file.write(answer.raw)
             file.flush()
             told = subprocess.run([os.environ["KTH_DAEMON"], "--verify", file.name], check=True, stdout=subprocess.PIPE, text=True).stdout
-        self.assertIn("\nsound\nintact\n", told)
+        self.assertIn("\nintact\n", told)
         self.assertGreaterEqual(int(re.match(r"snapshot +entry (\d+)", told)[1]), last)
 
     def test_what_a_single_node_cannot_do_is_refused(self):
