@@ -80,7 +80,6 @@ const LIMIT_COLUMNS = [
 ];
 
 function evictions(usage) {
-  if (usage.evicted_jobs === null) return [["Evictions", "not counted below feature level 6"]];
   return [
     usage.history_since_ms !== null && ["History", span(Math.max(0, now() - usage.history_since_ms)) + ", unless the retention is shorter"],
     ["Evicted jobs", count(usage.evicted_jobs)], ["Pinned jobs given up", count(usage.evicted_pinned_jobs)],

@@ -11,7 +11,7 @@ const FILTERS = {worker: "task", queue: "queue", error: "error"};
 const FAILED = ["discarded", "retryable"];
 
 const states_of = (at) => (STATES[at.query.state] ? [at.query.state] : FAILED);
-const in_retry_order = (at) => states_of(at).slice().reverse(); // A retryable job can be the head of its group.
+const in_lifecycle_order = (at) => states_of(at).slice().reverse();
 const where_of = (at, row, state) => ({state, queue: at.query.queue, worker: row.worker, error: row.error});
 
 const latest = (row) => row.reason && row.reason !== error_text(row.error) && under("Latest: ", to(row.reason, ["jobs", row.job]));
@@ -28,7 +28,7 @@ function columns(at) {
     ...states_of(at).length > 1 ? FAILED.map((state) => [STATES[state], (row) => (row[state] ?
       to(count(row[state]), ["jobs"], where_of(at, row, state)) : "–"), "n low"]) : [],
     ["Last seen", (row) => [when(row.last_at_ms), under("first seen ", when(row.first_at_ms))], "n low"],
-    ["", (row) => may_apply("retry", at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, in_retry_order(at)),
+    ["", (row) => may_apply("retry", at.query.queue) && FAILED.includes(states_of(at)[0]) && bar(verb("retry", "Retry…", row, in_lifecycle_order(at)),
       row.discarded > 0 && may_apply("delete", at.query.queue) &&
         verb("delete", "Delete…", row, ["discarded"], {class: "small careful low"}))],
   ];
@@ -69,7 +69,7 @@ export default {
       " ", el("button.small", {onclick: () => refine({worker: "", queue: "", error: ""})}, "Show all")),
       (jobs > 0 || !is_whole) && note(`${many(jobs, "job")}, ${many(rows.length, at.query.error ? "message" : "error")}`, !is_whole && " (partial result: there are too many jobs to scan)", "."),
       jobs > 0 && permission_note("retry", at.query.queue),
-      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: `No ${in_retry_order(at).join(" or ")} jobs match.`}),
+      table({label: "Errors", columns: columns(at), rows, key: (row) => row.key, sort: "-Jobs", empty: `No ${in_lifecycle_order(at).join(" or ")} jobs match.`}),
       note("See also the errors of ", to("available jobs, as in dead-letter queues", ["errors"], {...at.query, state: "available"}), ", or of ",
         to("jobs that completed after a retry", ["errors"], {...at.query, state: "completed"}), "."),
       el("div.pages", {key: "loaded"}, note("Loaded at ", clock_text(at_ms), "."), el("button", {onclick: site.again}, "Refresh")),

@@ -15,7 +15,7 @@ async function scan(into) {
 }
 
 // Returns the largest groups from the latest scan, or undefined during the first scan. Returns null if the user may not list groups,
-// or if the leader is too old to know them.
+// or if the scan failed.
 export async function load_groups(queue) {
   if (only_monitors(queue)) return null;
   if (kept.queue !== queue) kept = {queue};

@@ -44,7 +44,7 @@ function write(setting, queue) {
 function show(setting, queue) {
   const text = write(setting, queue);
   if (setting.name === "backoff" && queue.sqs && text === "fixed" && queue.backoff_base_ms === 1 && queue.backoff_cap_ms === 1) {
-    return "fixed for timeouts, and the default if a native worker fails a job (from feature level 5)";
+    return "fixed for timeouts, and the default if a native worker fails a job";
   }
   if (setting.options) return setting.options.find((option) => option[0] === text)[1];
   if (!text) return quiet(setting.none);

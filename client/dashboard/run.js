@@ -49,9 +49,8 @@ async function explain_rejections({verb, refused, detail}, queue) {
   return missing_permission(verb, queues_in_scope(queue, queue ? [] : await get_all(["queues"])));
 }
 
-// The current action, or null: {verb, wheres, is_combined, extra, total, done, refused, detail, next, goes, stops}. `wheres` has one
-// filter per state, and `is_combined` sends them as one request. `goes` is true while the action runs, and `stops` ends it after the
-// current step.
+// The current action, or null: {verb, wheres, extra, total, done, refused, detail, next, goes, stops}. `wheres` has one filter per
+// state. `goes` is true while the action runs, and `stops` ends it after the current step.
 let run = JSON.parse(sessionStorage.getItem("run"));
 if (run) run.goes = run.stops = false;
 
@@ -61,9 +60,9 @@ function keep() {
 }
 
 // Returns the next request's body. It has `states` even for one state, because the node otherwise gives up its order in a long scan.
-function body_of({next, wheres, is_combined, extra}) {
+function body_of({next, wheres, extra}) {
   if (next) return {next};
-  return {where: {...wheres[0], ...is_combined && {state: undefined, states: wheres.map(({state}) => state)}}, ...extra};
+  return {where: {...wheres[0], state: undefined, states: wheres.map(({state}) => state)}, ...extra};
 }
 
 function take(mine, step) {
@@ -72,8 +71,7 @@ function take(mine, step) {
   mine.refused += step.refused;
   mine.detail = step.detail || mine.detail;
   mine.next = step.next;
-  if (!step.more) mine.wheres.splice(0, mine.is_combined ? Infinity : 1);
-  if (mine.wheres.length > 0 || run !== mine) return;
+  if (step.more || run !== mine) return;
   run = null;
   explain_rejections(mine, queue).catch(() => "").then((missing) => say_outcome(mine, missing));
 }
@@ -83,15 +81,10 @@ async function go_on() {
   mine.goes = true;
   keep();
   while (run === mine && !mine.stops) {
-    const body = body_of(mine);
     let step;
     try {
-      step = await send("POST", ["jobs", mine.verb], body, {run_ms: STEP_MS});
+      step = await send("POST", ["jobs", mine.verb], body_of(mine), {run_ms: STEP_MS});
     } catch (error) {
-      if (body.where?.states && error.status === 400) { // The feature level is below 8. An older node names no field.
-        mine.is_combined = false;
-        continue;
-      }
       mine.detail = error.message;
       mine.stops = mine.stops || ![0, 503, 504].includes(error.status); // Temporary errors are retried.
       keep();
@@ -149,8 +142,7 @@ export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: 
   quiet(job.errors.length ? headline(job.errors[job.errors.length - 1].reason) : job.args_start || short(job.id)))));
 
 // Asks for confirmation and starts a bulk action. A dry run with the same filters counts the jobs. `wheres` is one filter, or an
-// array of filters that differ only in their state, in an order that is safe for separate requests.
-// `warning` is extra text for the dialog.
+// array of filters that differ only in their state. `warning` is extra text for the dialog.
 export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
   let counted = false;
@@ -213,5 +205,5 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const is_sure = await ask(options);
   is_over = true;
-  if (is_sure) begin({verb, wheres: [...filters], is_combined: true, extra, total, done: 0, refused: 0, next: null});
+  if (is_sure) begin({verb, wheres: filters, extra, total, done: 0, refused: 0, next: null});
 }

@@ -25,11 +25,10 @@ export async function add_causes(queues, signal) {
   return queues.map((queue) => ({...queue, ...queue.oldest_available_ms && by_name.get(queue.name)}));
 }
 
-// Returns a cause for each queue with a job that waits for an unknown task. Behind a load balancer, a node of an older release may
-// reject the parameter.
+// Returns a cause for each queue with a job that waits for an unknown task.
 export async function load_unknown_tasks(signal) {
   const {causes} = await get(["causes"], {unknown_tasks: true, limit: 1000}, signal).catch((error) => {
-    if (![400, 403].includes(error.status)) throw error;
+    if (error.status !== 403) throw error;
     return {causes: []};
   });
   return causes.filter((row) => row.cause);

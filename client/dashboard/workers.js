@@ -103,7 +103,7 @@ export default {
     table({label: "Workers", columns: COLUMNS, rows: sessions, sort: "Worker",
       empty: "No workers are connected, so no jobs are being processed."}),
     sessions.some((session) => session.is_unknown) &&
-      note("The leader learns a worker's queues from its next claim. A leader that runs release 0.3.0 or older does not report queues."),
+      note("The leader learns a worker's queues from its next claim."),
     next_page("workers", {cursor}),
   ],
 };

@@ -115,17 +115,15 @@ class OrderTest(BrowserTest):
         self.apply("Run 3 selected now", "3 jobs were rescheduled")
         self.assertEqual([self.run_next() for _ in range(3)], [first, second, third])
 
-    def test_several_states_are_one_request_unless_the_cluster_rejects_it(self):
-        states = ["retryable", "discarded"]
-        for response, expected in (None, [states]), ({"status": 400}, [states, *states]):
-            discarded, head = [self.enqueue(**ORDERED) for _ in range(2)]
-            self.run_next("fail", reason="down", permanent=True)
-            self.run_next("fail", reason="down", retry_in_ms=HOUR_MS)
-            self.open(DESK, "errors?queue=" + self.queue)
-            self.button("Retry…").click()
-            filters = [body["where"] for body in self.apply("Retry 2 jobs", "2 jobs were retried", response) if "where" in body]
-            self.assertEqual([where.get("state") or where["states"] for where in filters], expected)
-            self.assertEqual([self.run_next(), self.run_next()], [head, discarded])
+    def test_several_states_are_one_request(self):
+        discarded, head = [self.enqueue(**ORDERED) for _ in range(2)]
+        self.run_next("fail", reason="down", permanent=True)
+        self.run_next("fail", reason="down", retry_in_ms=HOUR_MS)
+        self.open(DESK, "errors?queue=" + self.queue)
+        self.button("Retry…").click()
+        filters = [body["where"] for body in self.apply("Retry 2 jobs", "2 jobs were retried") if "where" in body]
+        self.assertEqual([where["states"] for where in filters], [["retryable", "discarded"]])
+        self.assertEqual([self.run_next(), self.run_next()], [head, discarded])
 
     def test_a_cancel_of_one_state_asks_for_the_safe_order(self):
         self.enqueue(after=[self.enqueue(schedule_in_ms=HOUR_MS)], if_failed="run")
