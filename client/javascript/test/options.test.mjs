@@ -247,14 +247,14 @@ test("the rule for settings does not apply to stored arguments, and a handler ge
   const [json, value] = ['{"to":"“Zoë” 😀"}\r\n', {to: "“Zoë” 😀"}];
   const unchanged = [wide("no JSON"), wide(json).subarray(2), wide(json).subarray(0, -1), Buffer.from([0, 255]), " 'a' ", "“a”\u200b", "\ufeffa"];
   const cases = [
-    ...[wide(json), wide(json).swap16(), `\ufeff${json}`, `\u00a0${json}`].map((stored) => [stored, value]),
-    ...unchanged.map((stored) => [stored, stored]),
+    ...[wide(json), wide(json).swap16(), `\ufeff${json}`, `\u00a0${json}`].map((bytes) => [bytes, value]),
+    ...unchanged.map((bytes) => [bytes, bytes]),
   ];
   const received = new Map();
   const {worker} = working(t, {queues: ["stored"]});
   worker.handle("stored", (args, job) => void received.set(job.id, args)).start();
-  for (const [stored, wanted] of cases) {
-    const {id} = await client.request("POST", "/v1/jobs", {worker: "stored", queue: "stored", args_base64: Buffer.from(stored).toString("base64")});
+  for (const [bytes, wanted] of cases) {
+    const {id} = await client.request("POST", "/v1/jobs", {worker: "stored", queue: "stored", args_base64: Buffer.from(bytes).toString("base64")});
     await client.result(id, soon);
     assert.deepEqual(received.get(id), wanted);
   }
