@@ -6,6 +6,7 @@ import os
 import re
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from holds import Holds
@@ -28,7 +29,7 @@ LEASE = 4 * FACTOR  # seconds
 HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
 YEAR_MS = 365 * 24 * HOUR * 1000
 BULK_JOBS = 1000  # in one request
-OTHER_ENTRIES_MAX = 30  # log entries for a worker's session, claims, heartbeats and resent requests, and for the leader's ticks
+OTHER_ENTRIES_MAX = 30  # log entries for a worker's session, claims, heartbeats and resent requests
 RUNTIMES = {path.stem: path for path in sorted((HERE / "runtimes").iterdir()) if path.suffix in HOW}
 
 
@@ -416,18 +417,20 @@ class GrowingBatchRun(Run):
     """A row whose job adds members to its own batch. It has a separate node, so that its log entries can be counted."""
 
     first_index = 0
+    began = 0.0
 
     async def log_index(self) -> int:
         return (await self.node.call("GET", "/v1/cluster"))["applied_index"]
 
     async def prepare(self) -> None:
         await super().prepare()
-        self.first_index = await self.log_index()
+        self.began, self.first_index = time.monotonic(), await self.log_index()
 
     async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
         added, entries = self.row["adds"], await self.log_index() - self.first_index
         requests = math.ceil(added / BULK_JOBS)
-        if len(proxy.enqueues) != requests or entries > requests + 1 + OTHER_ENTRIES_MAX:  # One entry completes the job.
+        ticks = time.monotonic() - self.began  # An idle leader writes one entry every second.
+        if len(proxy.enqueues) != requests or entries - ticks > requests + 1 + OTHER_ENTRIES_MAX:  # One entry completes the job.
             return f"{added} members took {len(proxy.enqueues)} requests and {entries} log entries"
         batch = await self.node.call("GET", f"/v1/batches/{self.batch['batch']}")
         waiting = (await self.node.call("GET", f"/v1/queues/{self.queue}-2"))["counts"]["available"]
