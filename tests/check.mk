@@ -50,7 +50,7 @@ $(B)/logs/tests/%.log: $(B)/tests/%
 # ---- Unit tests, scenarios, model ----
 
 FAST := $(UNIT) $(NEXT_TEST) $(MODEL) $(SCENARIO) $(FUZZ_REPLAY)
-$(call passed,$(FAST)): $(call texts,tests/golden tests/releases/cli_flags.txt node/man client/man deploy/monitoring deploy/tls \
+$(call passed,$(FAST)): $(call texts,tests/golden node/man client/man deploy/monitoring deploy/tls \
   docs/reference) $(wildcard $(addsuffix /README.md,node rpc raft_fsm raft_fsm/command))
 
 # These tests are costly, and run in one thread on a virtual disk and clock. A wrapper such as valgrind must start the test itself.
@@ -155,7 +155,7 @@ endef
 $(foreach s,$(sort $(SCRIPTS) $(REPETITIONS)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
 # The conformance rows of one runtime: at the newest feature level, at the held level of the previous release, and with that release's
-# rows and clients.
+# clients and core rows.
 HELD_LEVEL := 9
 ROW_TESTS  := $(RUNTIMES:%=rows/%) $(RUNTIMES:%=held_rows/%) $(RELEASED_ROWS)
 $(call passed,$(RUNTIMES:%=rows/%)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
@@ -163,7 +163,7 @@ $(call passed,$(RUNTIMES:%=rows/%)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATH
 $(call passed,$(RUNTIMES:%=held_rows/%)): $(B)/logs/held_rows/%.log: $(PROGRAMS) $(LIBKATHIKON)
 	@$(TEST) $@ tests/integration/workers/test_workers.sh --level $(HELD_LEVEL) --runtime $*
 $(call passed,$(RUNTIMES:%=released_rows/%)): $(B)/logs/released_rows/%.log: $(PROGRAMS) tests/releases/build
-	@$(TEST) $@ tests/integration/compat/test_released_rows.sh released --runtime $*
+	@$(TEST) $@ tests/integration/compat/test_released_rows.sh core --runtime $*
 $(call passed,web_apps): $(PROGRAMS)
 	@$(TEST) $@ tests/integration/workers/web_apps/run.sh
 # The test new_machine is about installing packages, so it builds without optimization. The product's sources matter to this test only

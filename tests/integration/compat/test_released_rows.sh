@@ -2,7 +2,8 @@
 # Runs the conformance suite of the previous release against today's node. The further arguments are those of that release's rig.py.
 #
 #   tests/integration/compat/test_released_rows.sh released [ARGUMENT...]   with the release's packages, library and CLI
-#   tests/integration/compat/test_released_rows.sh current [ARGUMENT...]    with today's, as after an application has upgraded them
+#   tests/integration/compat/test_released_rows.sh core [ARGUMENT...]       the same, without the rows that mainly test the client
+#   tests/integration/compat/test_released_rows.sh current [ARGUMENT...]    with today's clients, as after an application has upgraded them
 #   tests/integration/compat/test_released_rows.sh quick                    the first rows of `current`, for Python
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
@@ -16,6 +17,14 @@ suite=$tree/tests/integration/workers
 mkdir "$tree"
 release_extract "$tree" tests
 
+omit_rows() { # JQ_CONDITION
+  local file
+  for file in "$suite"/*rows.json; do
+    jq "map(select($1 | not))" "$file" >"$scratch/rows" || fail "cannot read $file"
+    mv "$scratch/rows" "$file"
+  done
+}
+
 use_released_clients() {
   release_build
   release_extract "$tree" client deploy
@@ -25,22 +34,22 @@ use_released_clients() {
   build=$tree/build/release
 }
 
-# Omits the rows that test a behavior which an upgrade step in the changelog has removed.
-use_current_clients() {
-  local file omitted='^(compat, .*|bulk actions below level 8|declared schedules|cancel a job that fails meanwhile|find a job, list workers)$'
-  cp -r client deploy "$tree"
-  for file in "$suite"/*rows.json; do
-    jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not))' "$file" >"$scratch/rows" || fail "cannot read $file"
-    mv "$scratch/rows" "$file"
-  done
-}
-
 if [ "$*" = quick ]; then
   mapfile -t rows < <(jq -r 'map(select(.waits | not))[:3][].name' "$suite/rows.json")
   set -- current --runtime python "${rows[@]}"
 fi
 case ${1:-} in
-released | current) "use_$1_clients" ;;
-*) fail 'the first argument must be released, current or quick' ;;
+released) use_released_clients ;;
+core)
+  use_released_clients
+  # These rows disturb the client's network, wait for its timeouts, or test its embedded worker or its test helpers.
+  omit_rows '(.http or .raw or .links or .waits or .embedded or .helper)'
+  ;;
+current)
+  cp -r client deploy "$tree"
+  # These rows test a behavior that was removed on purpose.
+  omit_rows '.name | test("^(compat, |bulk actions below|declared schedules|cancel a job that fails meanwhile|find a job, list workers)")'
+  ;;
+*) fail 'the first argument must be released, core, current or quick' ;;
 esac
 in_own_session -C "$tree" "$mark=1" KTH_BUILD="$build" TMPDIR="$scratch" /usr/bin/python3 -B "$suite/rig.py" "${@:2}" || fail 'see above'
