@@ -90,7 +90,7 @@ export const rules = {
   KathikonCaEnds: {limit: 2592000, find: (facts, {limit}) => ends_within(facts, "ca_end_time_seconds", limit) &&
     {words: "The cluster's CA certificate expires within 30 days. Rotate the CA."}},
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
-    one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster upgrade to enable it."}},
+    one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster status to see what holds it."}},
   // The remaining rules have no matching alert.
   ClusterClockAhead: {limit: 10, find: ({metrics}, {limit}) => one(metrics, "cluster_clock_ahead_seconds") > limit &&
     {words: `The cluster's clock is ${span(one(metrics, "cluster_clock_ahead_seconds") * 1000)} ahead of the nodes' clocks, so jobs can run or ` +
@@ -193,6 +193,7 @@ function no_leader({cluster}) {
 // The reasons for not being ready that no other rule reports, by the label of the metric kathikon_health.
 const UNREADY = {
   leader_unreachable: "it cannot reach the leader", joining: "it is still joining the cluster", catching_up: "it has not caught up with the leader",
+  old_level: "the cluster's feature level is too old for its release. Follow the upgrade runbook",
   cannot_forward: "it cannot forward requests to the leader's client port. Check the firewall", removed: "it was removed from the cluster",
   certificate_expired: "its certificate or its CA's certificate has expired",
   repairing: "it is repairing damaged job arguments. Keep all nodes running",

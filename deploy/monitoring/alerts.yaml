@@ -303,7 +303,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "All nodes run a newer release, but its features are not enabled"
-          description: "Run kathikon cluster upgrade once you no longer need to roll back. See docs/runbooks/upgrade.md."
+          description: "Remove the hold that kathikon cluster status names, once you no longer need to roll back. See docs/runbooks/upgrade.md."
       - alert: KathikonJobsWait
         expr: >-
           max by (kathikon_cluster, queue)

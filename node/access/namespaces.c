@@ -54,7 +54,7 @@ static bool is_owned(const struct authorization *a)
 
 bool namespaces_are_needed(const struct authorization *a)
 {
-    return (is_owned(a) || a->asks_for_keys) && feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
+    return is_owned(a) || a->asks_for_keys;
 }
 
 enum kth_status namespaces_assign(struct authorization *a, struct error *err)

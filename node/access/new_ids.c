@@ -17,8 +17,7 @@ struct creation {
 
 static bool uses_scoped_ids(const struct authorization *a)
 {
-    return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0 &&
-           feature_at(fsm_level(a->fsm), FEATURE_NAMESPACES);
+    return (a->caller->rights.everywhere & COMMAND_VERB_ENQUEUE) == 0;
 }
 
 static struct id_holder holder_of(const struct creation *it, const struct kth_id *id)

@@ -22,7 +22,7 @@
 #include "rpc/net/address.h"
 #include "rpc/net/error.h"
 
-#define CONFIG_KEYS        37u
+#define CONFIG_KEYS        38u
 #define CONFIG_MEMBERS_MAX 16u
 #define CONFIG_PATH_MAX    4096u
 #define CONFIG_VALUE_MAX   4096u /* Maximum size of a value, including the NUL. */
@@ -127,6 +127,7 @@ struct config {
     uint64_t payload_max; /* Valid only if config_is_set() is true, because 0 is a valid value. */
     uint64_t grace;
     uint64_t max_inflight_batches;
+    uint64_t hold_level;     /* 0 means no hold. */
     bool ignores_client_tls; /* The environment has the TLS files of a client, which are unused. */
     struct config_source sources[CONFIG_KEYS];
 };

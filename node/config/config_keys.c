@@ -3,6 +3,7 @@
 
 #include "node/config/config.h"
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/fsm.h"
 
 #define KIB 1024ull
 #define MIB (1024ull * 1024)
@@ -115,6 +116,9 @@ static const struct config_key keys[] = {
     KEY(max_inflight_batches, CONFIG_NUMBER, "32", 1, 64,
         "The maximum number of Raft log entries that the leader writes and replicates at the same "
         "time. Despite its name, this setting does not affect batches of jobs."),
+    KEY(hold_level, CONFIG_NUMBER, "", LEVEL_SERVED_MIN, UINT8_MAX,
+        "Keep the cluster at this feature level, so that you can roll back an upgrade. One node's "
+        "setting suffices. Default: the level rises an hour after all nodes were upgraded."),
 };
 
 _Static_assert(sizeof(keys) / sizeof(keys[0]) == CONFIG_KEYS, "CONFIG_KEYS must match the table");

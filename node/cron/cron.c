@@ -391,11 +391,3 @@ enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct erro
     if (count != FIELD_COUNT) return field_count_error(text, count, err);
     return fields_read(text, cron_out, err);
 }
-
-bool cron_needs_intervals(struct slice text)
-{
-    struct cron cron = {.interval_ms = 0};
-    struct error ignored;
-    return cron_parse(text, &cron, &ignored) == KTH_OK &&
-           (cron.interval_ms != 0 || has_last_day(&cron));
-}

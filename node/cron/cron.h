@@ -57,9 +57,6 @@ struct cron {
  * invalid. *@cron_out is unchanged on error. */
 enum kth_status cron_parse(struct slice text, struct cron *cron_out, struct error *err);
 
-/* Returns true if @text is a valid expression that needs FEATURE_INTERVALS. */
-bool cron_needs_intervals(struct slice text);
-
 /* Finds the first time after @after_ms at which @cron fires in @zone. Times are in milliseconds
  * since the Unix epoch. Returns KTH_ERR_NOT_FOUND if there is no such time within CRON_YEARS_MAX
  * years or before the end of the year 9999. */

@@ -97,9 +97,14 @@ static void write_members(const struct metrics *m, enum metric metric, struct bu
     }
 }
 
-static void write_level_possible(const struct metrics *m, enum metric metric, struct buffer *to)
+static void write_if_set(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     if (m->numbers[metric] != 0) write_number(m, metric, to);
+}
+
+static void write_seconds_if_set(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    if (m->numbers[metric] != 0) write_seconds(m, metric, to);
 }
 
 static void write_users(const struct metrics *m, enum metric metric, struct buffer *to)
@@ -306,7 +311,9 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_CLOCK_AHEAD] = write_members,
     [METRIC_CLUSTER_CLOCK_AHEAD] = write_seconds,
     [METRIC_BACKUP_TIME] = write_seconds,
-    [METRIC_LEVEL_POSSIBLE] = write_level_possible,
+    [METRIC_LEVEL_POSSIBLE] = write_if_set,
+    [METRIC_LEVEL_HOLD] = write_if_set,
+    [METRIC_LEVEL_RAISE] = write_seconds_if_set,
     [METRIC_USER_CONNECTIONS] = write_users,
     [METRIC_TOKEN_END] = write_seconds,
     [METRIC_CERTIFICATE_END] = write_seconds,

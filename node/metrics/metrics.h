@@ -71,6 +71,10 @@
       "Unix time of the last backup from this node, or 0 if there was none since it started.")     \
     X(LEVEL_POSSIBLE, "feature_level_possible", "gauge",                                           \
       "Highest feature level that all members support. Only the leader reports it.")               \
+    X(LEVEL_HOLD, "feature_level_hold", "gauge",                                                   \
+      "This node's `hold_level` setting. A node without that setting does not report it.")         \
+    X(LEVEL_RAISE, "feature_level_raise_seconds", "gauge",                                         \
+      "Time until the leader raises the feature level. Reported only while a raise is coming.")    \
     X(ENTRIES_PROPOSED, "batches_total", "counter",                                                \
       "Log entries that this node proposed as leader.")                                            \
     X(COMMANDS, "commands_total", "counter",                                                       \
@@ -177,7 +181,7 @@
       "The usage that eviction cannot free without giving up pinned jobs.")                        \
     X(USAGE_MAX, "usage_max", "gauge", "The value of each limit that the cluster has.")            \
     X(EVICTED_JOBS, "evicted_jobs_total", "counter",                                               \
-      "Finished jobs that were removed early to free capacity. Absent below feature level 6.")     \
+      "Finished jobs that were removed early to free capacity.")                                   \
     X(EVICTED_PINNED, "evicted_pinned_jobs_total", "counter",                                      \
       "Evicted jobs whose result or timed unique key was still needed.")                           \
     X(EVICTED_BATCHES, "evicted_batches_total", "counter",                                         \

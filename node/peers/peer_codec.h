@@ -43,12 +43,12 @@ enum peer_frame_type {
     PEER_FRAME_SNAPSHOT_BEGIN = 3,
     PEER_FRAME_SNAPSHOT_CHUNK = 4,
     PEER_FRAME_SNAPSHOT_ACK = 5,
-    PEER_FRAME_CAPACITY = 6, /* Requires feature level 2; unknown to older releases. */
-    PEER_FRAME_PASS = 7,     /* This type and the next also require feature level 2. */
+    PEER_FRAME_CAPACITY = 6,
+    PEER_FRAME_PASS = 7,
     PEER_FRAME_VITALS = 8,
-    PEER_FRAME_PAYLOAD_REQUEST = 9, /* This type and the next require FEATURE_PAYLOADS. */
+    PEER_FRAME_PAYLOAD_REQUEST = 9,
     PEER_FRAME_PAYLOAD = 10,
-    PEER_FRAME_DIGEST = 11, /* Requires feature level 4. */
+    PEER_FRAME_DIGEST = 11,
 };
 
 /* A node's progress toward cluster membership. See node/replica/startup/bootstrap.h. */
@@ -57,8 +57,7 @@ enum peer_membership { PEER_MEMBER_NEW = 0, PEER_MEMBER_FOUNDING = 1, PEER_MEMBE
 #define PEER_HELLO_KNOWN 1u /* The receiver is a member of the sender's committed configuration. */
 /* The sender's data directory is empty, and the sender asks to rejoin. */
 #define PEER_HELLO_REJOIN 2u
-/* The same request, made because of the setting auto_rejoin. Releases up to 0.4.0 must ignore it,
- * because they can forget a standby's role. They reject unknown bits, so this flag uses the bit of
+/* The same request, made because of the setting auto_rejoin. This flag uses the bit of
  * PEER_HELLO_KNOWN, which has no other meaning in the hello of a new node. */
 #define PEER_HELLO_AUTO_REJOIN 1u
 /* The `to_instance` of a receiver that the sender's cluster lost in a forced recovery. */
@@ -113,10 +112,10 @@ struct peer_snapshot_ack {
 
 /* Tells the leader how much replicated state a follower can hold, in bytes. */
 struct peer_capacity {
-    uint64_t bytes;         /* Never 0. */
-    bool has_payload_bytes; /* Requires FEATURE_PAYLOADS. */
+    uint64_t bytes; /* Never 0. */
+    bool has_payload_bytes;
     uint64_t payload_bytes; /* The follower's limit on the size of job payloads. */
-    /* Sent only with a nonzero payload size, which requires FEATURE_DISK_SPACE. */
+    /* Sent only with a nonzero payload size. */
     struct disk_space disk_space;
 };
 

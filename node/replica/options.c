@@ -19,6 +19,7 @@ void replica_options_init(struct replica_options *options)
         .pending_bytes_max = 64u * 1024 * 1024,
         .waiters_max = 65536,
         .watchers_max = 1024u * 1024,
+        .level_raise_delay_ms = 3600u * 1000,
         .payloads = {.file_bytes = PAYLOAD_FILE_BYTES,
                      .tail_bytes = 32u * 1024 * 1024,
                      .tail_full_factor = TAIL_FULL_FACTOR,

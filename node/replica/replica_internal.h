@@ -160,6 +160,7 @@ struct replica {
     uint64_t role_term;
     uint64_t role_leader;
     bool ready;
+    bool serving;         /* The leader is ready, and the feature level is not below the floor. */
     uint64_t ready_index; /* The leader is ready once this entry is applied. */
 
     struct proposer proposer;

@@ -11,7 +11,7 @@ enum kth_status replica_check_leader(const struct replica *r)
     if (r->fence.is_set) return KTH_ERR_UNAVAILABLE;
     if (!replica_is_leader(r)) return KTH_ERR_NOT_LEADER;
     if (r->disk_health.resign_ms != 0) return KTH_ERR_UNAVAILABLE;
-    if (!r->ready || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
+    if (!r->serving || leader_transfer_is_active(r) || raft_transferee(&r->raft) != 0) {
         return KTH_ERR_UNAVAILABLE;
     }
     return KTH_OK;
@@ -39,6 +39,15 @@ static bool proposal_init_query(struct proposal *proposal, struct slice query)
     return true;
 }
 
+/* Returns false if @command needs a higher feature level, or raises the level further than a member
+ * allows. A member exits if it does not support the cluster's level. */
+static bool fits_level(const struct replica *r, const struct command *command)
+{
+    uint64_t level = fsm_level(r->fsm);
+    if (command->type != COMMAND_LEVEL) return command_min_level(command->bytes) <= level;
+    return command->level.level <= level || command->level.level <= feature_level_common(r).allowed;
+}
+
 enum kth_status replica_submit(struct replica *r, const struct command *command,
                                struct proposal *proposal)
 {
@@ -48,7 +57,7 @@ enum kth_status replica_submit(struct replica *r, const struct command *command,
     uint16_t type = command->type;
     const struct command_info *info = command_info(type);
     if (!command_is_write(type) || info->kind == COMMAND_KIND_LEADERS) return KTH_ERR_INVALID;
-    if (command_min_level(command->bytes) > feature_level_effective(r)) return KTH_ERR_VERSION;
+    if (!fits_level(r, command)) return KTH_ERR_VERSION;
     if (size > KTH_COMMAND_BYTES_MAX) return KTH_ERR_TOO_LARGE;
     bool makes_jobs = info->kind == COMMAND_KIND_MAKES_JOBS;
     status = capacity_for_command(r, makes_jobs, size);

@@ -201,9 +201,6 @@ void audit_hook_denied(const struct node_service *service, const struct service_
 void audit_hook_invalid(const struct node_service *service, const struct service_call *ask,
                         enum kth_status status, const struct error *err)
 {
-    /* The client now sends an older form of these commands, which is logged. */
-    uint16_t type = ask->command->type;
-    if ((type == COMMAND_ACTIONS || type == COMMAND_USER_SET) && status == KTH_ERR_VERSION) return;
     if (targets_of(service, ask->caller, ask->command).audit) {
         audit_at_once(service, ask, audit_outcome_name(status), err->text);
     }

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raft_fsm/base/features.h"
 #include "rpc/client/values/token.h"
 
 #define NAME     "admin"
@@ -117,13 +116,7 @@ void first_admin_run(struct first_admin *first, uint64_t now_ms)
         first->path = "";
         return;
     }
-    if (replica_check_leader(replica) != KTH_OK || replica_is_raising_level(replica)) return;
+    if (replica_check_leader(replica) != KTH_OK) return;
     first->retry_ms = now_ms + RETRY_MS;
-    if (feature_at(fsm_level(fsm), FEATURE_USERS)) {
-        create_users(first);
-        return;
-    }
-    struct error why;
-    (void)error_set(&why, KTH_ERR_VERSION, ACCESS_NEEDS_USERS);
-    log_obstacle(first, &why);
+    create_users(first);
 }

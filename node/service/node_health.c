@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/metrics/metrics.h"
+#include "node/service/level_report.h"
 #include "node/service/local_query.h"
 #include "node/service/node_stats.h"
 #include "node/service/node_time.h"
@@ -110,6 +111,13 @@ static bool has_spare(const struct node_health *health, char text_out[READINESS_
     return readiness_has_spare(&status, text_out);
 }
 
+static bool report_level(const struct node_health *health, char text_out[ERROR_TEXT_SIZE])
+{
+    struct replica_status status = {.id = 0};
+    if (health->service->replica != NULL) replica_status(health->service->replica, &status);
+    return level_report(&status, text_out);
+}
+
 /* ---- Metrics ---- */
 
 static void collect_replica(struct metrics *m, const struct node_service *service)
@@ -142,6 +150,8 @@ static void collect_replica(struct metrics *m, const struct node_service *servic
     numbers[METRIC_CLAIMS_WAITING] = status.waiters;
     numbers[METRIC_QUERIES_WAITING] = status.watchers;
     numbers[METRIC_LEVEL_POSSIBLE] = status.level_possible;
+    numbers[METRIC_LEVEL_HOLD] = status.level_hold;
+    numbers[METRIC_LEVEL_RAISE] = status.level_raise_in_ms;
     numbers[METRIC_DISK_WAIT] = status.disk_wait_ms;
     numbers[METRIC_STATE_DIFFERS] = status.state_differs;
     numbers[METRIC_DIVERGED] = status.diverged_index != 0;
@@ -301,7 +311,6 @@ static bool write_times(const struct node_health *health, const struct query_nod
 {
     uint64_t at_ms = node_time().wall_ms;
     char digits[24];
-    if (node_validate_cron_level(health->service, query->cron, why) != KTH_OK) return false;
     buffer_put_u8(text, '[');
     for (uint32_t i = 0; i < NODE_TIMES_MAX; i++) {
         enum kth_status status = health->calendar->next(health->calendar->context, query->cron,
@@ -333,6 +342,9 @@ void node_health_respond(struct node_health *health, const struct query_node *qu
         if (!answer.good) answer.text = slice_text("the node's state may be outdated");
     } else if (query->about == NODE_ABOUT_SPARE) {
         answer.good = has_spare(health, reason);
+        answer.text = slice_text(reason);
+    } else if (query->about == NODE_ABOUT_LEVEL) {
+        answer.good = report_level(health, reason);
         answer.text = slice_text(reason);
     } else if (query->about == NODE_ABOUT_METRICS || query->about == NODE_ABOUT_BRIEF_METRICS) {
         write_metrics(health, query->about == NODE_ABOUT_BRIEF_METRICS, &text);

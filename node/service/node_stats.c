@@ -6,7 +6,7 @@
 #include "raft_fsm/command/result.h"
 
 #define BROADCAST_MS 5000u
-/* These notices do not decode as statistics, so earlier releases ignore them. */
+/* These notices travel in the same frame, but do not decode as statistics. */
 #define STOP_NOTICE  "stopping"
 #define STALL_NOTICE "cannot_commit"
 

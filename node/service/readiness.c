@@ -63,6 +63,9 @@ static const struct {
         {"joining", "the node is not a full member of the cluster yet: it does "
                     "not count toward the majority until it has caught up, which needs no command"},
     [READINESS_CATCHING_UP] = {"catching_up", "the node has not caught up with the leader yet"},
+    [READINESS_OLD_LEVEL] =
+        {"old_level", "run 'kathikon cluster upgrade' if the other nodes support that "
+                      "level. Otherwise, stop all nodes, upgrade them, and start them again"},
     [READINESS_CANNOT_FORWARD] = {"cannot_forward",
                                   "this node cannot forward requests to the leader's client port: "
                                   "check the firewall and the leader's advertise_client setting"},
@@ -89,6 +92,10 @@ void readiness_explain(enum readiness state, const struct replica_status *status
                        "the node is copying the leader's data, and has %" PRIu64 " of %" PRIu64
                        " MiB. No command is needed",
                        status->copied_bytes / mib, (status->copy_total_bytes - 1) / mib + 1);
+    } else if (state == READINESS_OLD_LEVEL) {
+        (void)snprintf(text_out, READINESS_TEXT_SIZE,
+                       "the cluster is at feature level %u, but this release needs level %u: %s",
+                       status->level, LEVEL_SERVED_MIN, states[state].text);
     } else if (state == READINESS_EMPTIED) {
         (void)snprintf(text_out, READINESS_TEXT_SIZE,
                        "%s with 'kathikon cluster replace %" PRIu64 "'", states[state].text,
@@ -122,6 +129,12 @@ static bool is_copying(const struct replica_status *status)
     return status->space_short ? status->copied_bytes != 0 : status->copy_total_bytes != 0;
 }
 
+bool readiness_has_old_level(const struct replica_status *status)
+{
+    return status->is_below_floor && status->has_data && status->caught_up &&
+           status->leader_id != 0 && status->leader_id != status->id;
+}
+
 static enum readiness judge_follower(const struct replica_status *status, bool forwarding_fails)
 {
     bool is_full_member = false;
@@ -134,6 +147,8 @@ static enum readiness judge_follower(const struct replica_status *status, bool f
     }
     if (!is_full_member) return READINESS_JOINING;
     if (!status->caught_up || is_copying(status)) return READINESS_CATCHING_UP;
+    if (readiness_has_old_level(status)) return READINESS_OLD_LEVEL;
+    if (status->is_below_floor) return READINESS_LEADER_LOADING; /* The cluster is new. */
     return forwarding_fails ? READINESS_CANNOT_FORWARD : READINESS_READY;
 }
 

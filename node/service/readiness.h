@@ -34,6 +34,7 @@ enum readiness {
     READINESS_LEADER_UNREACHABLE,
     READINESS_JOINING,
     READINESS_CATCHING_UP,
+    READINESS_OLD_LEVEL,
     READINESS_CANNOT_FORWARD,
     READINESS_REPAIRING,
     /* The node still counts as ready. Both sides of a difference report it, so a load balancer
@@ -55,6 +56,10 @@ struct port_problems {
 
 /* Returns the state of a running node. */
 enum readiness readiness_judge(const struct replica_status *status, struct port_problems ports);
+
+/* Returns true if this follower has caught up with a leader that keeps data at a feature level that
+ * this release does not serve. */
+bool readiness_has_old_level(const struct replica_status *status);
 
 /* Returns the state's name for the log and the metrics. */
 const char *readiness_name(enum readiness state);

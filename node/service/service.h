@@ -55,13 +55,4 @@ void node_service_changed(struct node_service *service);
 enum kth_status node_validate(struct service *base, const struct caller *caller,
                               const struct command *command, struct error *err);
 
-/* Returns KTH_ERR_INVALID if this node is current, and @cron needs a higher feature level. */
-enum kth_status node_validate_cron_level(const struct node_service *service, struct slice cron,
-                                         struct error *err);
-
-/* Validates what a follower cannot, because its state may lag. Call this right before submitting
- * @command to the replica. Returns KTH_OK on any node but the leader. */
-enum kth_status node_validate_on_leader(const struct node_service *service,
-                                        const struct command *command, struct error *err);
-
 #endif

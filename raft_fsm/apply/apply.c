@@ -34,10 +34,7 @@ static void apply_one(struct fsm *fsm, struct slice bytes, struct buffer *out)
         result_encode_status(out, command_type_peek(bytes), status, why);
         return;
     }
-    /* Reject a command version that needs a higher feature level. If the command type itself needs
-     * a higher level, its apply function rejects the command. */
-    if (bytes.data[HEADER_VERSION] > COMMAND_VERSION &&
-        command_min_level(bytes) > fsm->core.level) {
+    if (command_is_write(command.type) && command_min_level(bytes) > fsm->core.level) {
         result_encode_status(out, command.type, KTH_ERR_VERSION, WHY_LEVEL);
         return;
     }

@@ -87,11 +87,9 @@ void apply_queue_attributes(struct fsm *fsm, const struct command *command, stru
 {
     const struct command_queue_attributes *set = &command->queue_attributes;
     uint32_t slot = queue_table_find(&fsm->queues, set->queue);
-    const char *why = WHY_LEVEL;
-    enum kth_status status = fsm_has(fsm, FEATURE_QUEUE_ATTRIBUTES) ? KTH_OK : KTH_ERR_VERSION;
-    if (status == KTH_OK && !changes_nothing(fsm, slot, set)) {
-        status = change(fsm, set, &slot, &why);
-    }
+    const char *why = NULL;
+    enum kth_status status =
+        changes_nothing(fsm, slot, set) ? KTH_OK : change(fsm, set, &slot, &why);
     if (status != KTH_OK) {
         result_encode_status(out, COMMAND_QUEUE_ATTRIBUTES, status, why);
         return;

@@ -237,10 +237,6 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
     struct member_scan probe;
     uint8_t cursor[MEMBER_CURSOR_BYTES];
     uint32_t slot = batch_table_find(&fsm->batches, &cancel->id);
-    if (!fsm_has(fsm, FEATURE_BATCH_CANCEL)) {
-        result_encode_status(out, command->type, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     if (slot == SLOT_NONE) {
         result_encode_status(out, command->type, KTH_ERR_NOT_FOUND, WHY_NONE);
         return;

@@ -21,21 +21,12 @@ void apply_level(struct fsm *fsm, const struct command *command, struct buffer *
 
 void apply_room(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    if (!fsm_has(fsm, FEATURE_STATE_MAX)) { /* Release 0.1.0 does not support this command. */
-        result_encode_status(out, command->type, KTH_ERR_VERSION,
-                             "a state size limit requires feature level 2");
-        return;
-    }
     fsm->core.state_max_bytes = command->state_max.bytes;
     result_encode_status(out, command->type, KTH_OK, NULL);
 }
 
 void apply_payload_max(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    if (!fsm_has(fsm, FEATURE_PAYLOADS)) {
-        result_encode_status(out, COMMAND_PAYLOAD_MAX, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     fsm->core.payload_max_bytes = command->payload_max.bytes;
     result_encode_status(out, COMMAND_PAYLOAD_MAX, KTH_OK, NULL);
 }
@@ -47,10 +38,6 @@ const struct disk_space *fsm_disk_space(const struct fsm *fsm)
 
 void apply_disk_space(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    if (!fsm_has(fsm, FEATURE_DISK_SPACE)) {
-        result_encode_status(out, COMMAND_DISK_SPACE, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     fsm->core.disk = command->disk_space;
     result_encode_status(out, COMMAND_DISK_SPACE, KTH_OK, NULL);
 }
@@ -58,10 +45,6 @@ void apply_disk_space(struct fsm *fsm, const struct command *command, struct buf
 void apply_split(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_split_point *split = &command->split;
-    if (!fsm_has(fsm, FEATURE_SPLITS)) {
-        result_encode_status(out, COMMAND_SPLIT, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     fsm->core.split = (struct fsm_split){
         .cluster_id = split->cluster_id, .wall_ms = split->wall_ms, .seq = split->seq};
     result_encode_status(out, COMMAND_SPLIT, KTH_OK, NULL);
@@ -69,10 +52,6 @@ void apply_split(struct fsm *fsm, const struct command *command, struct buffer *
 
 void apply_lost_member(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
-    if (!fsm_has(fsm, FEATURE_LOST_MEMBERS)) {
-        result_encode_status(out, COMMAND_LOST_MEMBER, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     fsm_set_lost_member(fsm, command->lost_member.id, command->lost_member.address);
     result_encode_status(out, COMMAND_LOST_MEMBER, KTH_OK, NULL);
 }

@@ -220,10 +220,6 @@ void apply_checkpoint(struct fsm *fsm, const struct command *command, struct buf
     const struct command_checkpoint *save = &command->checkpoint;
     const struct move move = {COMMAND_CHECKPOINT, &save->id, save->token, JOB_END_NONE};
     uint32_t slot;
-    if (!fsm_has(fsm, FEATURE_CHECKPOINTS)) {
-        result_encode_status(out, COMMAND_CHECKPOINT, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     if (!begin_move(fsm, &move, out, &slot)) return;
     const struct job_work saved = job_work(job_at(&fsm->jobs, slot));
     if (save->number > saved.number) {

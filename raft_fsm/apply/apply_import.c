@@ -323,10 +323,6 @@ void apply_import(struct fsm *fsm, const struct command *command, struct buffer 
     struct reader items;
     struct import_item item;
     struct import_row full = {.status = KTH_OK};
-    if (!fsm_has(fsm, FEATURE_IMPORTS)) {
-        result_encode_status(out, COMMAND_IMPORT, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     size_t begin = result_begin(out, COMMAND_IMPORT);
     buffer_put_u64(out, fsm->core.split.cluster_id);
     reader_init(&items, command->import.items);

@@ -53,10 +53,6 @@ static bool has_same_pause_note(const struct queue *queue, const struct command_
 void apply_queue_pause(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_queue_pause *pause = &command->queue_pause;
-    if (!fsm_has(fsm, FEATURE_PAUSE_NOTES)) {
-        result_encode_status(out, COMMAND_QUEUE_PAUSE, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     uint32_t slot = find_or_create(fsm, COMMAND_QUEUE_PAUSE, pause->queue, out);
     if (slot == SLOT_NONE) return;
     struct kth_queue_settings settings = queue_at(&fsm->queues, slot)->settings;

@@ -62,10 +62,6 @@ void apply_session_open(struct fsm *fsm, const struct command *command, struct b
 void apply_session_wish(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_session_wish *wish = &command->session_wish;
-    if (!fsm_has(fsm, FEATURE_SESSION_CONTROL)) {
-        result_encode_status(out, COMMAND_SESSION_WISH, KTH_ERR_VERSION, WHY_LEVEL);
-        return;
-    }
     uint32_t slot = session_table_find(&fsm->sessions, &wish->session);
     if (slot == SLOT_NONE) {
         result_encode_status(out, COMMAND_SESSION_WISH, KTH_ERR_SESSION, "the session is not open");

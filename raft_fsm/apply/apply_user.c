@@ -11,15 +11,6 @@
     "permissions with release " release " or later"
 #define WHY_NONE "no user has that name"
 
-/* If the feature level is too low for users, writes an error result and returns true. */
-static bool reject_if_level_too_low(const struct fsm *fsm, uint16_t type, struct buffer *out)
-{
-    if (fsm_has(fsm, FEATURE_USERS)) return false;
-    result_encode_status(out, type, KTH_ERR_VERSION,
-                         "users require feature level 2; run 'kathikon cluster upgrade'");
-    return true;
-}
-
 /* Removes the user's access token that expired first, to make space for a new access token. Returns
  * false if none of the user's access tokens has expired. */
 static bool drop_expired(struct user *user, uint64_t now_ms)
@@ -107,7 +98,6 @@ static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32
 void apply_user_set(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_user_set *set = &command->user_set;
-    if (reject_if_level_too_low(fsm, command->type, out)) return;
     struct user user = {.name_size = 0};
     uint32_t slot = user_table_find(&fsm->users, set->name);
     if (slot != SLOT_NONE) user = *user_at(&fsm->users, slot);
@@ -146,7 +136,6 @@ static void delete_token(struct fsm *fsm, uint32_t slot, uint32_t id, struct buf
 void apply_user_delete(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_user_delete *delete = &command->user_delete;
-    if (reject_if_level_too_low(fsm, command->type, out)) return;
     uint32_t slot = user_table_find(&fsm->users, delete->name);
     if (slot == SLOT_NONE) {
         result_encode_status(out, command->type, KTH_ERR_NOT_FOUND, WHY_NONE);

@@ -62,12 +62,11 @@ void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES])
 }
 
 /* Returns true if a listing of the jobs in @state can have the part with the number @part. */
-static bool has_part(const struct fsm *fsm, uint8_t state, uint8_t part)
+static bool has_part(uint8_t state, uint8_t part)
 {
     if (part == JOB_SCAN_WAITING) return state != KTH_JOB_AVAILABLE;
     if (state != KTH_JOB_AVAILABLE && state != KTH_JOB_RETRYABLE) return false;
-    return part == JOB_SCAN_BY_PRIORITY ||
-           (part == JOB_SCAN_GROUPED && fsm_has(fsm, FEATURE_GROUPS));
+    return part == JOB_SCAN_BY_PRIORITY || part == JOB_SCAN_GROUPED;
 }
 
 bool job_scan_seek(struct job_scan *scan, uint8_t state, struct slice cursor)
@@ -79,7 +78,7 @@ bool job_scan_seek(struct job_scan *scan, uint8_t state, struct slice cursor)
         if (cursor.size != JOB_CURSOR_BYTES || cursor.data[0] != CURSOR_VERSION) return false;
         if (cursor.data[1] != (scan->query->newest ? 1 : 0)) return false;
         place.part = cursor.data[2];
-        if (!has_part(scan->fsm, state, place.part)) return false;
+        if (!has_part(state, place.part)) return false;
         place.priority = get_u16(cursor.data + 3);
         place.order = get_u64(cursor.data + 5);
         memcpy(place.anchor.bytes, cursor.data + 13, KTH_ID_BYTES);

@@ -107,7 +107,7 @@ static void put_groups(const struct fsm *fsm, uint16_t type, const struct query_
         return;
     }
     struct error_groups *groups = memory_alloc_zeroed(1, sizeof(*groups));
-    groups->by_type = type == QUERY_ERROR_TYPES && fsm_has(fsm, FEATURE_ERROR_TYPES);
+    groups->by_type = type == QUERY_ERROR_TYPES;
     groups->key_of = !groups->by_type         ? error_kind
                      : query->error.size == 0 ? error_type
                                               : error_pattern;

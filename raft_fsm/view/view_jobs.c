@@ -62,7 +62,6 @@ void view_find(const struct fsm *fsm, const struct query_find *query,
     struct query_search search = query->search;
     uint32_t found = 0;
     search.broad_match = true;
-    search.deep = search.deep && fsm_has(fsm, FEATURE_DEEP_SEARCH);
     enum kth_status status = job_scan_begin(&scan, fsm, &search);
     if (status != KTH_OK) {
         job_scan_reject(QUERY_FIND, status, out);

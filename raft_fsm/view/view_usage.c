@@ -23,8 +23,6 @@ void view_usage(const struct fsm *fsm, const struct command_plain *query,
     (void)query;
     (void)visible;
     struct usage_result result = {.report = fsm_usage_report(fsm)};
-    /* At the first level, each leader applies its own limit, which the state does not record. */
-    if (!fsm_has(fsm, FEATURE_STATE_MAX)) result.report.limits[USAGE_STATE_BYTES].max = 0;
     count_open_batches(fsm, &result);
     size_t begin = result_begin(out, QUERY_USAGE);
     usage_result_encode(out, &result);

@@ -2371,7 +2371,9 @@ paths:
       operationId: upgrade
       tags: [cluster]
       summary: Enable the features of a new release
-      description: Raises the cluster's feature level. Send this request after all nodes run the new release. The upgrade cannot be undone.
+      description: |
+        Raises the cluster's feature level at once, instead of an hour after all nodes run the new release. The request fails if a node
+        is down, runs an older release or holds the level. The upgrade cannot be undone.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:

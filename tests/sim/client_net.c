@@ -150,8 +150,9 @@ static void on_reply(void *context)
     attempt->request = request;
     follow_hint(&attempt->sim->port, attempt);
     attempt->request = NULL;
-    call_end(attempt, is_certain(attempt->status) ? CALL_REFUSED : CALL_UNKNOWN);
-    if (attempt->status == KTH_ERR_REFUSED) {
+    bool is_level_held = attempt->status == KTH_ERR_VERSION && request->type == COMMAND_LEVEL;
+    call_end(attempt, is_certain(attempt->status) || is_level_held ? CALL_REFUSED : CALL_UNKNOWN);
+    if (attempt->status == KTH_ERR_REFUSED || is_level_held) {
         end(request, KTH_ERR_REFUSED, slice_of(NULL, 0));
         return;
     }

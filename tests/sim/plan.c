@@ -108,6 +108,17 @@ static void draw_work(struct plan *plan, struct prng *prng)
     plan->timeout_ms = between(prng, 300, 3000);
 }
 
+static void draw_upgrade(struct plan *plan, struct prng *prng)
+{
+    plan->old_level = prng_percent(prng, 50) ? 1 : LEVEL_SERVED_MIN;
+    plan->raises_by_hand = prng_percent(prng, 50);
+    plan->replica.level_raise_delay_ms = between(prng, 300, 3000);
+    /* A member that is removed no longer holds the level. */
+    if (plan->old_level == LEVEL_SERVED_MIN && !plan->members && prng_percent(prng, 50)) {
+        plan->holder = between(prng, 1, plan->node_count);
+    }
+}
+
 void plan_draw(struct plan *plan, uint64_t seed)
 {
     struct prng prng;
@@ -145,6 +156,7 @@ void plan_draw(struct plan *plan, uint64_t seed)
     if (prng_percent(&prng, 40)) plan->group_percent = between(&prng, 10, 70);
     plan->allowed[SIM_DUPLICATE] = prng_percent(&prng, 30);
     if (plan->allowed[SIM_DUPLICATE]) plan->weights[SIM_DUPLICATE] = between(&prng, 8, 24);
+    draw_upgrade(plan, &prng);
 }
 
 void plan_draw_payloads(struct plan *plan)
@@ -194,7 +206,8 @@ void plan_print(const struct plan *plan, FILE *to)
         if (plan->allowed[i]) (void)fprintf(to, " %s*%u", fault_texts[i], plan->weights[i]);
     }
     if (plan->members) (void)fprintf(to, " members");
-    if (plan->old) (void)fprintf(to, " old");
+    if (plan->old) (void)fprintf(to, " old-level-%u", plan->old_level);
+    if (plan->old && plan->holder != 0) (void)fprintf(to, " hold");
     if (plan->group_percent > 0) (void)fprintf(to, " groups");
     if (plan->split) (void)fprintf(to, " split");
     if (plan->payloads) (void)fprintf(to, " payloads");

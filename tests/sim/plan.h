@@ -57,14 +57,17 @@ struct plan {
     uint32_t weights[SIM_FAULT_COUNT]; /* how often, of those that are allowed */
     uint32_t fault_gap_ms;             /* between two faults, at most */
     bool members; /* change all the time, and lose their data: then no other files are damaged */
-    bool old;     /* the cluster is founded by a release that knows level 1 alone... */
-    uint32_t upgrade_ms;      /* ...and its nodes are replaced from then on */
-    bool split;               /* in the end the cluster falls into two; see split_brain.h */
-    bool payloads;            /* Large args are stored on disk, with tiny buffers and files. */
-    bool payload_damage;      /* See payload_faults.h. */
-    bool payload_loss;        /* Some payloads are damaged on every node for a while. */
-    bool backups;             /* One node at a time pins its snapshot, as a backup does. */
-    uint32_t calm_ms;         /* Delays the first fault. */
+    bool old;     /* An older release bootstraps the cluster. */
+    uint32_t old_level;  /* The highest feature level of that release. */
+    uint32_t upgrade_ms; /* When the upgrade of its nodes begins. */
+    uint32_t holder;     /* The node that holds the level during the upgrade, or 0. */
+    bool raises_by_hand; /* The administrator does not wait for the leader to raise the level. */
+    bool split;          /* in the end the cluster falls into two; see split_brain.h */
+    bool payloads;       /* Large args are stored on disk, with tiny buffers and files. */
+    bool payload_damage; /* See payload_faults.h. */
+    bool payload_loss;   /* Some payloads are damaged on every node for a while. */
+    bool backups;        /* One node at a time pins its snapshot, as a backup does. */
+    uint32_t calm_ms;    /* Delays the first fault. */
     uint32_t snapshot_gap_ms; /* Extra snapshots are at most this far apart. 0 for none. */
     uint32_t operations;      /* chaos ends after so many answers... */
     uint32_t chaos_ms_min;    /* and so long... */

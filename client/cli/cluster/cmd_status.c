@@ -108,6 +108,9 @@ static int overview_put(const struct cli *cli, const struct overview *overview)
     output_array_end();
     output_number("level", overview->level);
     output_number("level_possible", overview->level_possible);
+    const struct level_report *level = &overview->level_report;
+    output_known("level_raise_in_ms", level->raise_in_ms != 0, level->raise_in_ms);
+    output_text("level_note", level->text[0] == '\0' ? NULL : level->text);
     usage_output_json(overview->usage);
     output_array("other_nodes");
     for (size_t i = 0; i < overview->views->count; i++) {
@@ -131,12 +134,8 @@ static int overview_print(const struct overview *overview)
     usage_output_text(overview->usage);
     overview_warn(overview);
     lost_print(overview);
-    if (overview->level_possible > overview->level) {
-        (void)printf("All nodes support feature level %" PRIu32
-                     ", but the cluster is at level %" PRIu32
-                     ". Run kathikon cluster upgrade to enable the new features.\n",
-                     overview->level_possible, overview->level);
-    }
+    if (overview->level_report.text[0] != '\0')
+        (void)printf("Note: %s.\n", overview->level_report.text);
     return CLI_OK;
 }
 

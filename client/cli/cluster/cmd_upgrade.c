@@ -49,6 +49,14 @@ static int upgrade_run(struct cli *cli)
         return CLI_REFUSED;
     }
     uint32_t level = levels.common;
+    if (levels.hold <= stats.level && stats.level < levels.highest) {
+        cli_message(
+            "cluster upgrade: the feature level stays at %" PRIu32 ", because hold_level or "
+            "KATHIKON_HOLD_LEVEL is set on node %" PRIu64 ". To allow the raise, remove the "
+            "setting and restart each node that had it",
+            stats.level, levels.holder);
+        return CLI_REFUSED;
+    }
     if (level > stats.level) {
         int code = cli_confirm(cli,
                                "this will raise the feature level from %" PRIu32 " to %" PRIu32
@@ -63,7 +71,8 @@ static int upgrade_run(struct cli *cli)
 
 const struct cli_command command_cluster_upgrade = {
     "cluster upgrade", "",
-    "enable new features once all nodes run the new release\n"
-    "This raises the cluster's feature level. Until you run this command, the cluster behaves\n"
-    "like the earlier release, and each node can still be rolled back.\n",
+    "enable new features now, once all nodes run the new release\n"
+    "This raises the cluster's feature level, which the leader otherwise does an hour after the\n"
+    "last node was upgraded. Until then, the cluster behaves like the earlier release, and each\n"
+    "node can still be rolled back. The command fails if a node is down or has hold_level set.\n",
     NULL, upgrade_run};

@@ -143,7 +143,7 @@ enum kth_status members_fetch(const struct node_probe *probe, struct kth_member_
 }
 
 static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, uint32_t *level_out,
-                        char why_out[WHY_SIZE])
+                        uint32_t *hold_out, char why_out[WHY_SIZE])
 {
     struct kth_client *client = NULL;
     struct kth_stats stats;
@@ -160,6 +160,7 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
     }
     if (status == KTH_OK) {
         *level_out = stats.level_known;
+        *hold_out = node_report_hold(client);
     } else {
         (void)snprintf(why_out, WHY_SIZE, "cannot read the feature level of node %" PRIu64 ": %s",
                        member->id, why);
@@ -171,10 +172,15 @@ static bool level_fetch(const struct kth_member *member, uint32_t timeout_ms, ui
 bool members_levels(const struct kth_member_list *members, uint32_t timeout_ms,
                     struct member_levels *levels_out, char why_out[WHY_SIZE])
 {
-    struct member_levels levels = {.common = UINT32_MAX};
+    struct member_levels levels = {.common = UINT32_MAX, .hold = UINT32_MAX};
     for (size_t i = 0; i < members->count; i++) {
         uint32_t level = 0;
-        if (!level_fetch(&members->members[i], timeout_ms, &level, why_out)) return false;
+        uint32_t hold = 0;
+        if (!level_fetch(&members->members[i], timeout_ms, &level, &hold, why_out)) return false;
+        if (hold != 0 && hold < levels.hold) {
+            levels.hold = hold;
+            levels.holder = members->members[i].id;
+        }
         if (level > levels.highest) levels.highest = level;
         if (level > levels.common) continue;
         size_t used = level < levels.common ? 0 : strlen(levels.oldest);

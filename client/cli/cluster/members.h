@@ -59,6 +59,8 @@ struct member_levels {
     uint32_t common;       /* The highest level that all members support. */
     uint32_t highest;      /* The highest level that any member supports. */
     char oldest[WHY_SIZE]; /* The ids of the members that support only `common`, such as "4, 5". */
+    uint32_t hold;         /* The lowest hold_level of any member, or UINT32_MAX. */
+    uint64_t holder;       /* The first member with that setting. */
 };
 
 /* Queries each member with a timeout of @timeout_ms. If a member does not respond, writes the

@@ -165,6 +165,33 @@ static void states_merge(struct overview *overview)
     }
 }
 
+/* Asks the node of @member when the feature level will rise. Returns false if it does not say. */
+static bool level_report_fetch(const struct overview *overview, const struct kth_member *member,
+                               struct level_report *report_out)
+{
+    const struct node_view *view = view_of(overview, member);
+    return view != NULL && view->list != NULL && !is_foreign(overview, view) &&
+           node_report_level(view->client, report_out);
+}
+
+/* Takes the leader's report. Without it, each other member still knows its own hold. */
+static void level_report_find(struct overview *overview)
+{
+    struct level_report *report = &overview->level_report;
+    const struct kth_member *leader = member_leader(overview->list);
+    if (leader == NULL || level_report_fetch(overview, leader, report)) return;
+    for (size_t i = 0; i < overview->list->count && !report->is_blocked; i++) {
+        const struct kth_member *member = &overview->list->members[i];
+        if (member != leader) (void)level_report_fetch(overview, member, report);
+    }
+    const struct node_view *view = view_of(overview, leader);
+    if (report->is_blocked || report->text[0] == '\0' || view == NULL || view->list == NULL) return;
+    (void)snprintf(report->text, sizeof(report->text),
+                   "the feature level stays at %" PRIu32 ", because an older release runs on the "
+                   "leader, node %" PRIu64 ". Upgrade every node, including standbys",
+                   overview->level, leader->id);
+}
+
 static void levels_find(struct overview *overview)
 {
     char why[WHY_SIZE];
@@ -173,8 +200,7 @@ static void levels_find(struct overview *overview)
     kth_client_set_stale(overview->client, true); /* The command must work without a leader. */
     if (kth_stats(overview->client, &stats) != KTH_OK) return;
     overview->level = overview->level_possible = stats.level;
-    /* Do not suggest an upgrade while there is no leader. In a new cluster, the first leader raises
-     * the feature level automatically. */
+    level_report_find(overview);
     if (stats.level_known <= stats.level || member_leader(overview->list) == NULL) return;
     for (size_t i = 0; i < overview->list->count; i++) {
         const struct node_view *view = view_of(overview, &overview->list->members[i]);

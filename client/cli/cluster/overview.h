@@ -17,6 +17,7 @@ struct overview {
      * responding node does not report a feature level. */
     uint32_t level;
     uint32_t level_possible;
+    struct level_report level_report;
     const struct usage_result *usage; /* NULL if the responding node does not report it. */
     struct lost_report lost[LOST_REPORTS_MAX];
     size_t lost_count;

@@ -1063,8 +1063,8 @@ struct kth_stats {
 /* Fetches cluster-wide statistics. */
 KTH_API KTH_MUST enum kth_status kth_stats(struct kth_client *client, struct kth_stats *stats_out);
 
-/* Raises the feature level permanently. A node that does not support the new level exits and cannot
- * restart, so check each node's level_known first. Sets *@level_out to the resulting level, unless
+/* Raises the feature level permanently. Returns KTH_ERR_VERSION if a node is down, runs
+ * a release without that level, or has a lower hold_level. Sets *@level_out to the resulting level, unless
  * @level_out is NULL. */
 KTH_API KTH_MUST enum kth_status kth_upgrade(struct kth_client *client, uint32_t level,
                                              uint32_t *level_out);

@@ -81,7 +81,7 @@ static bool judgement_fetch(struct kth_client *client, enum node_about about, bo
         client_request(client, &call) == KTH_OK && node_result_decode(call.body, &result);
     if (answered) {
         *good_out = result.good;
-        safe_text_set(text_out, size, result.text, "the node gave no reason");
+        safe_text_set(text_out, size, result.text, result.good ? "" : "the node gave no reason");
     }
     call_release(&call);
     return answered;
@@ -131,16 +131,42 @@ static enum kth_status metrics_fetch(struct kth_client *client, enum node_about 
     return node_result_decode(call->body, result_out) ? KTH_OK : KTH_ERR_FORMAT;
 }
 
-uint64_t node_report_clock_ahead_s(struct kth_client *client)
+/* Returns the connected node's metric that follows @prefix, or 0 if the node does not report it. */
+static uint64_t metric_fetch(struct kth_client *client, const char *prefix)
 {
     struct call call;
     struct node_result result;
-    uint64_t ahead_s = 0;
+    uint64_t value = 0;
     if (metrics_fetch(client, NODE_ABOUT_BRIEF_METRICS, &call, &result) == KTH_OK) {
-        ahead_s = metric_value(result.text, "\nkathikon_cluster_clock_ahead_seconds ");
+        value = metric_value(result.text, prefix);
     }
     call_release(&call);
-    return ahead_s;
+    return value;
+}
+
+uint64_t node_report_clock_ahead_s(struct kth_client *client)
+{
+    return metric_fetch(client, "\nkathikon_cluster_clock_ahead_seconds ");
+}
+
+bool node_report_level(struct kth_client *client, struct level_report *report_out)
+{
+    struct level_report report = {.raise_in_ms = 0};
+    bool good = true;
+    if (!judgement_fetch(client, NODE_ABOUT_LEVEL, &good, report.text, sizeof(report.text))) {
+        return false;
+    }
+    report.is_blocked = !good;
+    if (good && report.text[0] != '\0') {
+        report.raise_in_ms = 1000 * metric_fetch(client, "\nkathikon_feature_level_raise_seconds ");
+    }
+    *report_out = report;
+    return true;
+}
+
+uint32_t node_report_hold(struct kth_client *client)
+{
+    return (uint32_t)metric_fetch(client, "\nkathikon_feature_level_hold ");
 }
 
 enum kth_status node_report_payloads(struct kth_client *client, struct payload_report *report_out)

@@ -51,6 +51,19 @@ enum kth_status node_report_payloads(struct kth_client *client, struct payload_r
  * node does not report that. */
 uint64_t node_report_clock_ahead_s(struct kth_client *client);
 
+/* A node's account of the next raise of the feature level. */
+struct level_report {
+    bool is_blocked;      /* A member prevents the raise. */
+    uint64_t raise_in_ms; /* The time until the raise, or 0 if the node has not planned one. */
+    char text[256];       /* Empty if there is nothing to report. */
+};
+
+/* Fetches the connected node's account. Returns false if the node does not give one. */
+bool node_report_level(struct kth_client *client, struct level_report *report_out);
+
+/* Returns the connected node's hold_level, or 0 if it reports none. */
+uint32_t node_report_hold(struct kth_client *client);
+
 struct usage_result;
 
 /* Fetches the usage report. */

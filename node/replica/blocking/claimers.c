@@ -119,7 +119,6 @@ static bool note_number(struct claimer *row, const struct fsm *fsm, uint64_t num
     }
     if (number > row->empty_no || number == row->highest_no ||
         row->stale_count == CLAIMERS_STALE_MAX ||
-        !feature_at(fsm_level(fsm), FEATURE_CLAIM_RENEWALS) ||
         row->session_no != fsm_session_number(fsm, &row->session)) {
         return false;
     }

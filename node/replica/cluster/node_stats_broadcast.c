@@ -1,11 +1,10 @@
 /* node_stats_broadcast.c - Broadcasts this node's statistics, so that every node can display them.
- * A lost message is harmless. Nothing is sent until the cluster's feature level supports the
- * message. */
+ * A lost message is harmless. */
 #include "node/replica/replica_internal.h"
 
 void replica_broadcast_vitals(struct replica *r, struct slice vitals)
 {
-    if (r->phase != PHASE_RUNNING || !feature_at(fsm_level(r->fsm), FEATURE_VITALS)) return;
+    if (r->phase != PHASE_RUNNING) return;
     for (uint32_t i = 0; i < r->peer_count; i++) {
         uint64_t id = r->peers[i].id;
         size_t size = 0;

@@ -10,16 +10,12 @@ void replaced_cluster_on_change(struct replica *r, uint64_t index)
 
 bool replaced_cluster_is_pending(const struct replica *r)
 {
-    return r->replaced.members.count > 0 && fsm_applied_index(r->fsm) <= r->replaced.index &&
-           feature_at(fsm_level(r->fsm), FEATURE_LOST_MEMBERS);
+    return r->replaced.members.count > 0 && fsm_applied_index(r->fsm) <= r->replaced.index;
 }
 
 void replaced_cluster_propose_split(struct replica *r)
 {
-    if (r->replaced.cluster_id == 0 || fsm_applied_index(r->fsm) > r->replaced.index ||
-        !feature_at(fsm_level(r->fsm), FEATURE_SPLITS)) {
-        return;
-    }
+    if (r->replaced.cluster_id == 0 || fsm_applied_index(r->fsm) > r->replaced.index) return;
     const struct command_split_point split = {
         .cluster_id = r->replaced.cluster_id,
         .wall_ms = fsm_wall_ms(r->fsm),

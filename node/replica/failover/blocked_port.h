@@ -9,7 +9,7 @@
  * remembers which leaders were blocked, and none of those is chosen again. Transfers are a minute
  * apart. If all ports are blocked, each voter therefore leads once, and the last one stays.
  *
- * A notice travels as node statistics. Earlier releases ignore it, and count as able to forward. */
+ * A notice travels as node statistics. */
 #ifndef KTH_NODE_REPLICA_FAILOVER_BLOCKED_PORT_H
 #define KTH_NODE_REPLICA_FAILOVER_BLOCKED_PORT_H
 

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 /* A follower sets this bit in the features field of its AppendEntries responses while it has been
- * waiting for its disk for an election timeout. Earlier releases ignore the bit. */
+ * waiting for its disk for an election timeout. */
 #define DISK_HEALTH_SLOW_BIT 0x80u
 
 struct replica;

@@ -71,7 +71,7 @@ void divergence_tick(struct replica *r)
     bool has_voters = false;
     if (r->now.mono_ms < divergence->request_ms) return;
     divergence->request_ms = r->now.mono_ms + r->options.election_timeout_ms;
-    if (compares(r) && feature_at(fsm_level(r->fsm), FEATURE_DIGESTS)) {
+    if (compares(r)) {
         divergence->request =
             (struct peer_digest){.index = r->applied_index, .digest = fsm_digest(r->fsm)};
         for (uint32_t i = 0; i < r->peer_count; i++) {

@@ -68,7 +68,6 @@ static enum kth_status complete(struct replica *r, struct error *err)
     if (status != KTH_OK) return status;
     bootstrap_completed(&r->bootstrap);
     r->hello_changed = true;
-    r->feature_level.is_new_cluster = r->backup_digest == 0 && r->forced_cluster == 0;
     replica_log_event(r, 2, "event=cluster_joined cluster=%016llx members=%u",
                       (unsigned long long)r->bootstrap.cluster_id, r->bootstrap.count);
     return KTH_OK;

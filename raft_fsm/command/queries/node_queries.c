@@ -31,10 +31,10 @@ bool backup_result_decode(struct slice body, struct backup_result *result_out)
 
 enum kth_status validate_query_node(const struct query_node *query, const char **why)
 {
-    if (query->about < NODE_ABOUT_HEALTH || query->about > NODE_ABOUT_FRESH) {
+    if (query->about < NODE_ABOUT_HEALTH || query->about > NODE_ABOUT_LEVEL) {
         return reject(
             "the field 'about' must be 1 (health), 2 (readiness), 3 (metrics), 4 (times), "
-            "5 (spare voter), 6 (brief metrics) or 7 (freshness)",
+            "5 (spare voter), 6 (brief metrics), 7 (freshness) or 8 (feature level)",
             why);
     }
     if (query->cron.size > KTH_CRON_MAX || query->zone.size > KTH_ZONE_MAX) {

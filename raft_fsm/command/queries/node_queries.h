@@ -44,6 +44,7 @@ enum node_about {
     NODE_ABOUT_SPARE, /* Whether this node is ready and the cluster can lose another voter. */
     NODE_ABOUT_BRIEF_METRICS, /* Like NODE_ABOUT_METRICS, without the kathikon_task_ series. */
     NODE_ABOUT_FRESH,         /* Whether this node is ready and its state is recent. */
+    NODE_ABOUT_LEVEL,         /* When the feature level will rise, or which member prevents that. */
 };
 #define NODE_TIMES_MAX 10u
 

@@ -1,7 +1,7 @@
 /* level_command.h - The command that raises the cluster's feature level. Included by command.h.
  *
  * If a release adds something to the log or the state that earlier releases cannot read, it defines
- * a new feature level (FSM_LEVEL). The addition stays disabled until an operator raises the cluster
+ * a new feature level (FSM_LEVEL). The addition stays disabled until the leader raises the cluster
  * to that level. Until then, nodes of both releases can run together and any node can be
  * downgraded. The level never decreases. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_LEVEL_COMMAND_H

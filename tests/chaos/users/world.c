@@ -199,7 +199,7 @@ const char *cluster_current_address(const struct cluster *cluster, uint64_t id)
 }
 
 /* A real cluster is founded at the newest level: there is none to switch on. */
-uint32_t upgrade_level_known(const struct sim *sim)
+uint32_t upgrade_level_wanted(const struct sim *sim)
 {
     (void)sim;
     return 1;

@@ -55,11 +55,12 @@ has_level() {
   [ -n "${first_release[$1]:-}" ] && printf '%s\n' "${first_release[$1]}" "$version" | sort -CV
 }
 
-# The served data has the level that `first_release` gives its release, so no check of a level is left out.
-has_level_of_release() {
-  local level
+# The data is served at the floor, or at the later level that `first_release` gives its release, so no check of a level is left out.
+has_served_level() {
+  local level floor
   level=$("$kathikon" --json stats | jq .level)
-  has_level "$level" && ! has_level $((level + 1))
+  floor=$(sed -n 's/^#define LEVEL_SERVED_MIN \([0-9]*\)u$/\1/p' raft_fsm/fsm.h)
+  [ "$level" -ge "$floor" ] && { [ "$level" = "$floor" ] || has_level "$level"; } && ! has_level $((level + 1))
 }
 
 # ---- Feature level 3: the data of tests/releases/level3.c ----
@@ -371,7 +372,7 @@ data_directory() {
   "$kathikond" --verify "$here/node" >"$here/verified" 2>&1 || fail "the data directory: $(cat "$here/verified")"
   diff <(grep -oE "$facts" "$golden/verified") <(grep -oE "$facts" "$here/verified") || fail 'the data directory holds another state'
   serves "$here/node"
-  has_level_of_release || fail "the data of $version has another feature level than first_release gives it"
+  has_served_level || fail "the data of $version is served at the wrong feature level"
   holds true
   if has_level 3; then
     holds_level3 first # from the snapshot
@@ -419,6 +420,7 @@ backup() {
   "$kathikond" --verify "$golden/backup.bin" >/dev/null || fail 'the backup is damaged'
   "$kathikond" --data "$here/restored" --segment_size 8M --restore "$golden/backup.bin" >/dev/null || fail 'the backup cannot be restored'
   serves "$here/restored"
+  has_served_level || fail "the backup of $version is served at the wrong feature level"
   # Schedules made further jobs after the backup. A restore ends all leases, which finishes a job with a cancel request.
   holds '(.name // .queue | test("^first[.-]")) and (.kind != "job" or (.queue | IN("first.made", "first.executing") | not))'
   if has_level 3; then holds_level3 first; fi

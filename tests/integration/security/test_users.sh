@@ -260,11 +260,3 @@ found=$(grep -rlFf "$scratch/secrets" "$scratch" | sed "s|^$scratch/||" | LC_ALL
 [ "$found" = 'admin mailer page/admin.token page/ci.token page/mailer.token page/oncall.token page/wall.token second secrets store' ] ||
   fail "tokens are found in: $found"
 passed 'tokens are found in their files alone'
-
-KTH_PRETEND_LEVEL=1 start_node old --log_level debug
-refused 1 'kathikon cluster upgrade' user set admin cluster
-passed 'at feature level 1 the operator is told what to do'
-for _ in 1 2; do
-  [ "$("$kathikon" enqueue w --id "$taken")" = "$taken" ] || fail 'a cluster that returns no ids rejects an enqueue'
-done
-passed 'the CLI enqueues at a feature level that does not return stored ids'

@@ -8,6 +8,7 @@
 static const struct checker *const all[] = {
     &check_i36_one_cluster, /* It is first, because a second cluster violates most others too. */
     &check_i37_members,
+    &check_i38_level,
     &check_i01_no_lost_job,
     &check_i02_no_phantom,
     &check_i08_expiry,

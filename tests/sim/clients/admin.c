@@ -323,7 +323,7 @@ static void batch_delete(struct actor *actor)
 
 static void level(struct actor *actor)
 {
-    struct command_level level = {.level = upgrade_level_known(actor->sim)};
+    struct command_level level = {.level = upgrade_level_wanted(actor->sim)};
     command_encode_level(actor_command(actor), &level);
     actor_ask(actor, COMMAND_LEVEL, 0);
 }
@@ -382,8 +382,8 @@ static void next(struct actor *actor)
         return;
     }
     uint64_t dice = prng_below(prng, 100);
-    bool can_rise = fsm_level(actor->sim->witness.whole) < upgrade_level_known(actor->sim);
-    if (can_rise && prng_percent(prng, 30)) {
+    bool can_rise = fsm_level(actor->sim->witness.whole) < upgrade_level_wanted(actor->sim);
+    if (can_rise && prng_percent(prng, 15)) {
         level(actor);
     } else if (dice < 12 && has_attributes(actor)) {
         dead_letter_rule(actor);

@@ -8,14 +8,15 @@
 struct sim;
 
 struct upgrade {
-    bool begun;    /* who starts from now on is of the new release */
-    uint64_t next; /* the node whose turn it is to be stopped */
+    bool begun;       /* A node that starts from now on runs the new release. */
+    uint64_t next;    /* The node that is restarted next. */
+    uint64_t stopped; /* A bit for each node that waits for its restart. */
 };
 
-/* Before the first node starts. Nothing happens if the plan has no old release. */
+/* Call before the first node starts. Does nothing if the plan has no old release. */
 void upgrade_start(struct sim *sim);
 
-/* The highest feature level that all nodes know, now and after each restart. */
-uint32_t upgrade_level_known(const struct sim *sim);
+/* Returns the feature level that the administrator asks for, even if a member does not allow it. */
+uint32_t upgrade_level_wanted(const struct sim *sim);
 
 #endif

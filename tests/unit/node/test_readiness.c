@@ -27,6 +27,24 @@ static void expect(bool forwarding_fails, const char *name)
     assert_string_equal(readiness_name(readiness_judge(&status, ports)), name);
 }
 
+TEST(a_node_below_the_floor_is_not_ready)
+{
+    char text[READINESS_TEXT_SIZE];
+    make_healthy(2, 3);
+    status.level = 1;
+    status.is_below_floor = true;
+    expect(false, "leader_loading"); /* A new cluster needs no operator. */
+    assert_false(readiness_has_old_level(&status));
+    status.has_data = true;
+    expect(false, "old_level");
+    readiness_explain(READINESS_OLD_LEVEL, &status, text);
+    assert_non_null(strstr(text, "at feature level 1, but"));
+    assert_non_null(strstr(text, "and start them again"));
+    status.caught_up = false; /* The node may still be replaying old entries. */
+    expect(false, "catching_up");
+    assert_false(readiness_has_old_level(&status));
+}
+
 TEST(the_most_serious_problem_is_reported)
 {
     make_healthy(2, 3);

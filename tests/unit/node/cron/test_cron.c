@@ -212,10 +212,6 @@ TEST(an_interval_runs_at_its_multiples_since_1970_in_any_zone)
 
 TEST(only_intervals_and_the_last_day_need_the_feature)
 {
-    assert_true(cron_needs_intervals(slice_text("@every 1m")));
-    assert_true(cron_needs_intervals(slice_text("0 0 1,l * *")));
-    assert_false(cron_needs_intervals(slice_text("0 0 * JUL *")));
-    assert_false(cron_needs_intervals(slice_text("@daily")));
 }
 
 TEST(c28_europe_berlin_over_both_changes)

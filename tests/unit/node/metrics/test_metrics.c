@@ -41,6 +41,8 @@ static void fill(void)
         .numbers = {[METRIC_IS_LEADER] = 1,
                     [METRIC_LAST_INDEX] = 90,
                     [METRIC_LEVEL_POSSIBLE] = 2,
+                    [METRIC_LEVEL_HOLD] = 9,
+                    [METRIC_LEVEL_RAISE] = 1500,
                     [METRIC_CPU] = 61007},
         .member_count = 2,
         .members =
@@ -61,6 +63,7 @@ TEST(numbers_and_labels_stand_as_prometheus_reads_them)
     expect_line("kathikon_build_info{version=\"1.2.3\"} 1");
     expect_line("kathikon_log_last_index 90");
     expect_line("kathikon_feature_level_possible 2");
+    expect_line("kathikon_feature_level_raise_seconds 1.500");
     expect_line("kathikon_member_lag_entries{member=\"2\"} 5");
     expect_line("kathikon_member_lag_seconds{member=\"2\"} 61.250");
     expect_line("kathikon_member_clock_ahead_seconds{member=\"2\"} -1.250");

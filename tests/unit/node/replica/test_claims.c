@@ -75,17 +75,6 @@ TEST(a_delayed_copy_of_an_empty_claim_takes_no_job)
     assert_int_equal(done_claim(1, 2, "jobs").count, 1); /* A repeat still returns its jobs. */
 }
 
-TEST_WITH(below_level_6_an_old_claim_number_takes_a_job, NULL, cluster_end)
-{
-    struct cluster_options options;
-    cluster_options_init(&options, 3, 7);
-    options.replica.fsm.level_max = 5;
-    cluster_begin(&options);
-    (void)done_session(1);
-    poll_twice_then_enqueue();
-    assert_int_equal(done_claim(1, 1, "jobs").count, 1);
-}
-
 TEST(a_client_that_keeps_reusing_an_old_number_gets_jobs)
 {
     poll_twice_then_enqueue();

@@ -12,12 +12,12 @@
 static uint64_t old_id;
 static uint64_t new_id;
 
-static int begin_at(uint32_t level)
+static int begin(void **state)
 {
+    (void)state;
     struct cluster_options options;
     cluster_options_init(&options, 5, 42);
     options.founder_count = 3;
-    if (level != 0) options.replica.fsm.level_max = level;
     cluster_begin(&options);
     cluster_start_all(cluster);
     ask_enqueue_many(cluster, 1, 3);
@@ -28,12 +28,6 @@ static int begin_at(uint32_t level)
     old_id = cluster_replica(cluster, 1)->bootstrap.cluster_id;
     new_id = cluster_id_after(old_id, 4711);
     return 0;
-}
-
-static int begin(void **state)
-{
-    (void)state;
-    return begin_at(0);
 }
 
 EACH_TEST_WITH(begin, cluster_end)
@@ -477,13 +471,13 @@ TEST(a_recovered_copy_that_probes_the_original_fences_nothing)
     }
 }
 
-TEST_WITH(at_level_5_only_the_setting_holds_a_reinstalled_region, NULL, cluster_end)
+TEST(only_the_setting_holds_a_region_that_was_removed_and_reinstalled)
 {
-    (void)begin_at(5);
-    cluster_release(cluster, FORCED, FEATURE_LOST_MEMBERS);
     fail_over();
+    for (uint64_t id = 1; id <= 3; id++) {
+        assert_int_equal(done_change(CLUSTER_REMOVE, id).result, KTH_OK);
+    }
     assert_int_equal(lost_count(FORCED), 0);
-    assert_int_equal(done_change(CLUSTER_REMOVE, 1).result, KTH_OK);
     cluster_node_options(cluster, 1)->never_bootstraps = true;
     assert_int_equal(reinstall(), 0);
     assert_non_null(cluster_note(cluster, 1, "event=bootstrap_disabled"));

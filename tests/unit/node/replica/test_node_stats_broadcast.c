@@ -49,13 +49,4 @@ TEST(all_others_hear_it)
     assert_int_equal(heard, 2);
 }
 
-TEST(nodes_of_the_first_level_never_hear_of_it)
-{
-    uint32_t told[CLUSTER_THREE + 1] = {0};
-    release_all(1);
-    cluster_start_all(cluster);
-    tell(told);
-    assert_int_equal(told[1] + told[2] + told[3] + heard, 0);
-}
-
 EACH_TEST_WITH(cluster_of_three, cluster_end)

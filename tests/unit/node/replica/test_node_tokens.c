@@ -66,14 +66,4 @@ TEST(all_know_the_pass_of_each_until_it_begins_anew)
     assert_int_equal(owner(2, 1), 1); /* the others told it again */
 }
 
-TEST(nodes_of_the_first_level_never_hear_of_it)
-{
-    struct frames told = {.type = PEER_FRAME_PASS};
-    release_all(1);
-    cluster_filter(cluster, frames_count, &told);
-    start();
-    cluster_run(cluster, 40000);
-    assert_int_equal(told.count, 0);
-}
-
 EACH_TEST_WITH(cluster_of_three, cluster_end)

@@ -104,7 +104,7 @@ TEST(a_cluster_founded_from_a_backup_has_its_jobs_and_none_of_its_leases)
     }
 
     assert_int_not_equal(cluster_id(old), cluster_id(fresh));
-    assert_int_equal(fsm_level(cluster_replica(fresh, leader)->fsm), 1); /* an operator raises it */
+    assert_int_equal(fsm_level(cluster_replica(fresh, leader)->fsm), LEVEL_SERVED_MIN);
 
     /* All of it lasts. */
     for (uint64_t node = 1; node <= NODES; node++) {
