@@ -52,6 +52,12 @@ done
 expect_text defaults.yaml 'KATHIKON_STATE_MAX, value: "1024M"'
 passed 'the settings reach the nodes, and state_max follows the memory limit'
 
+helm template held "$chart" --set settings.hold_level=9 >held.yaml || fail 'cannot render a hold'
+expect_text held.yaml 'KATHIKON_HOLD_LEVEL, value: "9"'
+helm template held "$chart" --set settings.hold_level=null >released.yaml || fail 'cannot render a released hold'
+! contains released.yaml KATHIKON_HOLD_LEVEL || fail 'null does not release the hold'
+passed 'a hold reaches the nodes as a variable, which an older image ignores'
+
 mesh_settings() { # HELM_OPTION...: prints the distinct injection settings of the nodes' and the jobs' pods.
   helm template mesh "$chart" --set backup.remote=store:backups "$@" | kubectl create --dry-run=client --output json -f - |
     jq -r '(.spec.jobTemplate // .).spec.template.metadata // empty |

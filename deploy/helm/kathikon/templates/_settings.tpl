@@ -14,6 +14,9 @@ and connections at most a quarter. The rest is for indexes, snapshots and the lo
 {{- end -}}
 {{- $defaults := dict "state_max" (printf "%dM" (div $limit 2)) "memory_max" (printf "%dM" (min 1024 (div $limit 8))) -}}
 {{- $settings := deepCopy (.Values.settings | default dict) | mergeOverwrite $defaults -}}
+{{- if not $settings.hold_level -}}
+{{- $_ := unset $settings "hold_level" -}}
+{{- end -}}
 {{- range $key, $fits := dict "state_max" (div $limit 2) "memory_max" (div $limit 4) -}}
 {{- $size := get $settings $key -}}
 {{- if gt (include "kathikon.mebibytes" $size | atoi) $fits -}}
