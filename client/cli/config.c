@@ -85,10 +85,10 @@ const char *config_apply_line(struct cli *cli, char *line)
     if (parsed.kind != CONFIG_LINE_SETTING) return CONFIG_LINE_ERROR;
     if (parsed.cli_key < 0) return key_unknown(parsed.key);
     enum cli_global key = keys[parsed.cli_key].key;
-    static char message[128]; /* The CLI is single-threaded. */
     char stray[USER_INPUT_WHY_SIZE];
     struct slice plain;
     if (!user_input_setting(slice_text(parsed.value), &plain, stray)) {
+        static char message[128]; /* The CLI is single-threaded. */
         (void)snprintf(message, sizeof(message), "%s %s", keys[parsed.cli_key].name, stray);
         return message;
     }

@@ -195,6 +195,7 @@ static void print_suggestion(const struct cli *cli, const char *text)
  * new flag could change the meaning of such an abbreviation. */
 static bool is_abbreviated(const struct cli *cli, char *const *argv, const struct option *option)
 {
+    KTH_ASSERT(option->name != NULL);
     const char *text = argv[optarg == argv[optind - 1] ? optind - 2 : optind - 1];
     size_t size = strcspn(text, "=");
     if (size == strlen("--") + strlen(option->name)) return false;

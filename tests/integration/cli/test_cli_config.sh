@@ -29,7 +29,7 @@ cp token '“token”'
 expect 2 "config, line 1: token_file $quote" 'token_file = “token”'
 expect 2 "config, line 2: nodes $invisible" 'data = /d\nnodes = 127.0.0.1:1\xc2\xa0'
 for name in KATHIKON_{NODES,TIMEOUT,COLOR,TOKEN,TOKEN_FILE,USER_TOKEN,TLS_CA,TLS_CERT,TLS_KEY}; do
-  (export "$name=“token”" && expect 2 "$name $quote" '') || exit 1
+  (export "$name="$'\xe2\x80\x9ctoken' && expect 2 "$name $quote" '') || exit 1
 done
 printf '%s\xc2\xa0\n' "$(<token)" >pasted
 iconv -t UTF-16 token >wide
