@@ -26,8 +26,7 @@ runs() {
   starts "$@"
 }
 starts() {
-  local -x KATHIKON_HOLD_LEVEL=
-  [ "$1" != "$holder" ] || KATHIKON_HOLD_LEVEL=$known
+  [ "$1" != "$holder" ] || local -x KATHIKON_HOLD_LEVEL=$known
   kathikond=$2 start_node "c/$1"
   within 30 is_joined "$1" || fail "node $1 does not come back: $(tail -n 3 "$scratch/c/$1.log")"
 }
