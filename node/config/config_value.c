@@ -96,6 +96,10 @@ static enum kth_status number_set(const struct config_key *key, const char *text
                                   struct error *err)
 {
     uint64_t number = 0;
+    if (text[0] == '\0' && key->type == CONFIG_NUMBER && key->default_text[0] == '\0') {
+        memcpy(field, &number, sizeof(number)); /* An empty value unsets an optional number. */
+        return KTH_OK;
+    }
     const char *rest = number_parse(text, &number);
     bool good = rest != NULL && *rest == '\0';
     if (rest != NULL && key->type == CONFIG_SIZE) good = unit_apply(rest, &number);
