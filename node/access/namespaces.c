@@ -1,7 +1,5 @@
 #include "node/access/authorize.h"
 
-#include "raft_fsm/base/features.h"
-
 struct caller_namespaces {
     struct key_namespaces base; /* Must be first, because find() casts from this field. */
     const struct rights *rights;

@@ -3,7 +3,6 @@
 #include "node/access/id_lookup.h"
 #include "node/access/scoped_ids.h"
 #include "raft_fsm/base/containers/key_hash.h"
-#include "raft_fsm/base/features.h"
 
 /* A job or batch that is about to be created. Either `spec` or `open` is set. */
 struct creation {

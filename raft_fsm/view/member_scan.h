@@ -30,4 +30,7 @@ uint32_t member_scan_next(struct member_scan *scan);
 /* Writes the cursor and returns its size, or returns 0 if no members are left. */
 size_t member_scan_end(struct member_scan *scan, uint8_t cursor[MEMBER_CURSOR_BYTES]);
 
+/* Returns true if @cursor, from a scan of a batch's members, points at finished members. */
+bool member_cursor_is_at_finished(struct slice cursor);
+
 #endif

@@ -1,5 +1,4 @@
 #include "node/replica/replica_internal.h"
-#include "raft_fsm/base/features.h"
 
 #define SUSPECT_TIMEOUTS 10u /* A difference is reported for this many election timeouts. */
 
@@ -71,7 +70,7 @@ void divergence_tick(struct replica *r)
     bool has_voters = false;
     if (r->now.mono_ms < divergence->request_ms) return;
     divergence->request_ms = r->now.mono_ms + r->options.election_timeout_ms;
-    if (compares(r)) {
+    if (compares(r) && r->applied_index > 0) {
         divergence->request =
             (struct peer_digest){.index = r->applied_index, .digest = fsm_digest(r->fsm)};
         for (uint32_t i = 0; i < r->peer_count; i++) {

@@ -82,7 +82,7 @@ KATHIKON_HOLD_LEVEL=$floor start_member held/2
 
 # expect_hold: the status and `cluster upgrade` name the member that holds the level.
 expect_hold() {
-  expect_status ".level == $floor and .level_raise_in_ms == null and (.level_note | test(\"HOLD_LEVEL is set on node 2[.]\"))"
+  expect_status ".level == $floor and .level_raise_in_ms == null and (.level_note // \"\" | test(\"HOLD_LEVEL is set on node 2[.]\"))"
   "$kathikon" --yes cluster upgrade >"$scratch/out" 2>&1 && fail 'cluster upgrade ignores a hold'
   expect_text "$scratch/out" 'KATHIKON_HOLD_LEVEL is set on node 2.'
 }

@@ -289,7 +289,7 @@ TEST(a_forged_cursor_never_leads_into_another_list)
     }
     for (size_t i = 1; i <= 2; i++) { /* bytes that have only some values */
         rows = good;
-        rows.cursor.bytes[i] = 2;
+        rows.cursor.bytes[i] = 3;
         assert_int_equal(page(fx, "default", KTH_JOB_AVAILABLE, 10, &rows), KTH_ERR_INVALID);
     }
 }

@@ -169,12 +169,6 @@ TEST(people_find_jobs_from_either_end_whatever_the_case)
     expect_found(fx, search, "");
 }
 
-static void raise_level(struct fixture *fx, uint32_t level)
-{
-    command_encode_level(fx_next(fx), &(struct command_level){.level = level});
-    assert_int_equal(fx_apply(fx), KTH_OK);
-}
-
 TEST(a_deep_search_finds_text_in_any_layout_but_words_stay_apart)
 {
     struct fixture *fx = *state;
@@ -188,10 +182,7 @@ TEST(a_deep_search_finds_text_in_any_layout_but_words_stay_apart)
     };
     enqueue_args(fx, 1, slice_text("{\"order\":56,\"to\":[\"a b\"]}"), 0);
     enqueue_args(fx, 2, slice_text("{\"order\" :\t56,\"city\":\"K\\u00f6ln\"}"), 0);
-    struct query_search query = {
-        .limit = 1, .state = KTH_JOB_AVAILABLE, .text = slice_text(cases[0][0]), .deep = true};
-    expect_found(fx, query, "");
-    raise_level(fx, FEATURE_DEEP_SEARCH);
+    struct query_search query = {.limit = 1, .state = KTH_JOB_AVAILABLE, .deep = true};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         query.text = slice_text(cases[i][0]);
         expect_found(fx, query, cases[i][1]);
@@ -370,13 +361,11 @@ static struct error_row first_type(struct fixture *fx)
     return row;
 }
 
-TEST(errors_have_types_only_once_every_leader_can_filter_by_them)
+TEST(an_error_is_grouped_by_its_type)
 {
     struct fixture *fx = *state;
     (void)fx_open(fx, SESSION);
     fail_job(fx, 1, "mail", "Timeout: after 30s");
-    assert_true(slice_equal(first_type(fx).error, slice_text("Timeout: after #s")));
-    raise_level(fx, FEATURE_ERROR_TYPES);
     assert_true(slice_equal(first_type(fx).error, slice_text("1:Timeout")));
 }
 

@@ -7,9 +7,9 @@
 #define LISTINGS 100u
 #define LIST     1000u /* jobs of one command */
 
-static uint64_t seen[4];        /* steps of each node after its last turn */
-static uint64_t most[4];        /* that one turn took */
-static const void *state_of[4]; /* a node that starts again counts anew */
+static uint64_t seen[4];    /* steps of each node after its last turn */
+static uint64_t most[4];    /* that one turn took */
+static uint64_t life_of[4]; /* A node that starts again counts from 0. */
 
 static void on_turn(void *context, uint64_t id)
 {
@@ -17,8 +17,9 @@ static void on_turn(void *context, uint64_t id)
     const struct replica *replica = cluster_replica(cluster, id);
     if (replica->fsm == NULL) return;
     uint64_t steps = fsm_steps(replica->fsm);
-    if (replica->fsm == state_of[id] && steps - seen[id] > most[id]) most[id] = steps - seen[id];
-    state_of[id] = replica->fsm;
+    uint64_t life = cluster_life(cluster, id);
+    if (life == life_of[id] && steps - seen[id] > most[id]) most[id] = steps - seen[id];
+    life_of[id] = life;
     seen[id] = steps;
 }
 

@@ -97,6 +97,7 @@ static uint64_t term_now(void)
 static void follow_node_2(void)
 {
     ask_leader(cluster);
+    assert_true(ask_all_equal(cluster, 1000));
     mute();
     uint64_t last = raft_last_index(&self()->raft);
     uint64_t last_term = self()->applied_term;
