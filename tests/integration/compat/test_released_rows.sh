@@ -2,7 +2,7 @@
 # Runs the conformance suite of the previous release against today's node. The further arguments are those of that release's rig.py.
 #
 #   tests/integration/compat/test_released_rows.sh released [ARGUMENT...]   with the release's packages, library and CLI
-#   tests/integration/compat/test_released_rows.sh core [ARGUMENT...]       the same, without the rows that mainly test the client
+#   tests/integration/compat/test_released_rows.sh core [ARGUMENT...]       the same, with only a few rows for each kind of request
 #   tests/integration/compat/test_released_rows.sh current [ARGUMENT...]    with today's clients, as after an application has upgraded them
 #   tests/integration/compat/test_released_rows.sh quick                    the first rows of `current`, for Python
 # shellcheck source=tests/integration/shell/common.sh
@@ -16,14 +16,6 @@ tree=$scratch/tree
 suite=$tree/tests/integration/workers
 mkdir "$tree"
 release_extract "$tree" tests
-
-omit_rows() { # JQ_CONDITION
-  local file
-  for file in "$suite"/*rows.json; do
-    jq "map(select($1 | not))" "$file" >"$scratch/rows" || fail "cannot read $file"
-    mv "$scratch/rows" "$file"
-  done
-}
 
 use_released_clients() {
   release_build
@@ -42,13 +34,19 @@ case ${1:-} in
 released) use_released_clients ;;
 core)
   use_released_clients
-  # These rows disturb the client's network, wait for its timeouts, or test its embedded worker or its test helpers.
-  omit_rows '(.http or .raw or .links or .waits or .embedded or .helper)'
+  mapfile -t rows < <(jq -r '.[].name' "$suite/management_rows.json")
+  set -- "$@" "${rows[@]}" plain 'odd text' 'prefetch, slow after quick' 'claims, leader killed' 'session ended' 'discovered queues' \
+    'kill -9' cancel quiet stop 'SIGTERM, grace over' 'unknown name' 'unstorable results' 'batch filled twice' \
+    'member adds to its batch' 'step, after a cancel' 'full, steps' 'pools, limits' 'traces in the spool' 'an invalid job, a full queue'
   ;;
 current)
   cp -r client deploy "$tree"
   # These rows test a behavior that was removed on purpose.
-  omit_rows '.name | test("^(compat, |bulk actions below|declared schedules|cancel a job that fails meanwhile|find a job, list workers)")'
+  omitted='^(compat, |bulk actions below|declared schedules|cancel a job that fails meanwhile|find a job, list workers)'
+  for file in "$suite"/*rows.json; do
+    jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not))' "$file" >"$scratch/rows" || fail "cannot read $file"
+    mv "$scratch/rows" "$file"
+  done
   ;;
 *) fail 'the first argument must be released, core, current or quick' ;;
 esac
