@@ -131,8 +131,13 @@ static bool is_copying(const struct replica_status *status)
 
 bool readiness_has_old_level(const struct replica_status *status)
 {
-    return status->is_below_floor && status->has_data && status->caught_up &&
-           status->leader_id != 0 && status->leader_id != status->id;
+    if (!status->is_below_floor || !status->has_data || status->leader_id == 0) return false;
+    if (status->leader_id != status->id) return status->caught_up;
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        uint32_t known = status->members[i].level.known;
+        if (status->members[i].voter && known != 0 && known < LEVEL_SERVED_MIN) return true;
+    }
+    return false;
 }
 
 static enum readiness judge_follower(const struct replica_status *status, bool forwarding_fails)
@@ -165,6 +170,7 @@ enum readiness readiness_judge(const struct replica_status *status, struct port_
     }
     if (status->commit_stalled) return READINESS_CANNOT_COMMIT;
     enum readiness state = status->ready ? READINESS_READY : READINESS_LEADER_LOADING;
+    if (readiness_has_old_level(status)) state = READINESS_OLD_LEVEL;
     if (status->leader_id != status->id) state = judge_follower(status, ports.forwarding_fails);
     if (state != READINESS_READY) return state;
     if (status->repairing) return READINESS_REPAIRING;

@@ -134,8 +134,11 @@ static int overview_print(const struct overview *overview)
     usage_output_text(overview->usage);
     overview_warn(overview);
     lost_print(overview);
-    if (overview->level_report.text[0] != '\0')
+    if (overview->level_report.text[0] != '\0') {
         (void)printf("Note: %s.\n", overview->level_report.text);
+    } else if (overview->level != 0) {
+        (void)printf("Feature level: %" PRIu32 ".\n", overview->level);
+    }
     return CLI_OK;
 }
 

@@ -102,7 +102,7 @@ void lost_members_fill_hello(struct replica *r, struct peer_hello *hello)
     if (!lost_members_contain(r, hello->to)) return; /* The next update ends the probe. */
     hello->flags |= PEER_HELLO_KNOWN;
     hello->to_instance = PEER_INSTANCE_LOST;
-    hello->peer_address = slice_text(""); /* Releases up to 0.5.0 would connect back. */
+    hello->peer_address = slice_text(""); /* A probe does not invite a connection back. */
 }
 
 /* Returns the cluster that lost member @id belongs to, or 0 for this cluster and its predecessors. */

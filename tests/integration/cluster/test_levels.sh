@@ -108,6 +108,7 @@ expect_status ".level == $floor and .level_raise_in_ms > 3000000 and .level_rais
 "$kathikon" cluster status | matches "the feature level rises from $floor to $newest in [0-9]* minutes" || fail 'the raise is not announced'
 "$kathikon" --yes cluster upgrade >/dev/null || fail 'cluster upgrade'
 expect_status ".level == $newest and .level_note == null and .level_raise_in_ms == null"
+"$kathikon" cluster status | matches "^Feature level: ${newest}[.]" || fail 'the status does not show the level'
 for node in 1 2 3; do stop_node "held/$node"; done
 passed 'the status says what holds the level or when it rises, and cluster upgrade obeys a hold on any member'
 

@@ -45,6 +45,17 @@ TEST(a_node_below_the_floor_is_not_ready)
     assert_false(readiness_has_old_level(&status));
 }
 
+TEST(a_leader_that_waits_for_an_older_voter_reports_the_level)
+{
+    make_healthy(1, 3);
+    status.ready = false;
+    status.is_below_floor = status.has_data = true;
+    status.members[1].level.known = LEVEL_SERVED_MIN;
+    expect(false, "leader_loading");
+    status.members[1].level.known = LEVEL_SERVED_MIN - 1;
+    expect(false, "old_level");
+}
+
 TEST(the_most_serious_problem_is_reported)
 {
     make_healthy(2, 3);
