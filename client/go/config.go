@@ -179,6 +179,9 @@ func (c *Client) authorization() ([]string, error) {
 		bytes, _ := os.ReadFile(file)
 		text = read.clean(file, string(bytes))
 	}
+	if _, value, found := strings.Cut(text, "="); found && !tokenForm.MatchString(text) { // NAME=token, as in a systemd or shell file
+		text = read.clean(or(file, "Token"), value)
+	}
 	if tokenForm.MatchString(text) {
 		good = []string{"Bearer " + text}
 		c.token.Store(&good)

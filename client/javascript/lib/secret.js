@@ -17,6 +17,8 @@ export function authorization(secret = {}) {
     }
     if (text === undefined) return {};
     if (!text.replace) throw new Error(`${where} must be a string`);
+    // Accept NAME=token, as in a systemd or shell file.
+    if (!tokenPattern.test(text) && text.includes("=")) text = cleanSetting(file || where, text.slice(text.indexOf("=") + 1));
     // Never send anything but an access token, because the value could be an unrelated secret.
     if (!tokenPattern.test(text)) throw new Error(`${file || where} does not contain a valid access token`);
     secret.good = {Authorization: `Bearer ${text}`};

@@ -8,13 +8,15 @@ from pathlib import Path
 from .errors import Invalid
 from .text import decode, trim, variable
 
+TOKEN_FORM = re.compile(r"kth[!-~]{1,509}")
+
 
 class Secret:
     """An access token or token file. The file is read for every request, so the token can be rotated at run time."""
 
     def __init__(self, token: str | None = None, file: str | None = None, environment: Mapping[str, str] | None = None) -> None:
         variables = environment or {}
-        self._token, self._file = token, None if token else file
+        self._token, self._file = trim("token", token) if token else None, None if token else file
         self._where = "token"
         if not token and not file:
             named = variable("KATHIKON_TOKEN", variables) or ""
@@ -30,16 +32,15 @@ class Secret:
 
     def headers(self) -> dict[str, str]:
         if self._file:
-            text, where = self._read(self._file), self._file
-        elif self._token:
-            text, where = self._token, self._where
+            token, where = trim(self._file, self._read(self._file)), self._file
+        elif self._token is not None:
+            token, where = self._token, self._where
         else:
             return {}
-        token = trim(where, text)
-        if assignment := re.match(r"(export\s+)?[A-Z_]+=", token):  # as in a systemd or shell file
-            token = trim(where, token[assignment.end():])
+        if "=" in token and not TOKEN_FORM.fullmatch(token):  # NAME=token, as in a systemd or shell file
+            token = trim(where, token.partition("=")[2])
         # Never send anything but an access token, because the value could be an unrelated secret.
-        if not re.fullmatch(r"kth[!-~]{1,509}", token):
+        if not TOKEN_FORM.fullmatch(token):
             raise Invalid(f"{where} does not contain a valid access token", field="token")
         return {"Authorization": f"Bearer {token}"}
 

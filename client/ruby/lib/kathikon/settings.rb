@@ -111,7 +111,8 @@ module Kathikon
   # on each request, so the token can be rotated while the program runs.
   class Secret
     VARIABLES = %w[KATHIKON_TOKEN KATHIKON_TOKEN_FILE KATHIKON_USER_TOKEN].freeze
-    private_constant :VARIABLES
+    TOKEN_FORM = /\Akth[!-~]{1,509}\z/
+    private_constant :VARIABLES, :TOKEN_FORM
 
     attr_reader :file
 
@@ -129,9 +130,9 @@ module Kathikon
       return {} unless @token
       text, (known, headers) = @file ? read : @token, @good
       return headers if text == known
-      token = Text.setting(@where, text).sub(/\A(?:export\s+)?[A-Z_]+=(.*)/m) { Text.setting(@where, Regexp.last_match(1)) } # accept NAME=token
+      token = token_in(text)
       # Never send text that is not an access token, because it may be an unrelated secret.
-      raise Invalid.new("#{@where} does not contain a valid access token", field: "token") unless token.match?(/\Akth[!-~]{1,509}\z/)
+      raise Invalid.new("#{@where} does not contain a valid access token", field: "token") unless token.match?(TOKEN_FORM)
       (@good = [text.dup, { "Authorization" => "Bearer #{token}" }.freeze]).last
     rescue Invalid
       (@keep && @good&.last) || raise
@@ -149,6 +150,12 @@ module Kathikon
     end
 
     private
+
+    # Returns the trimmed text, or the value in NAME=token, as in a systemd or shell file. A variable is already trimmed.
+    def token_in(text)
+      text = Text.setting(@where, text) if @file || @where == "token"
+      text.include?("=") && !text.match?(TOKEN_FORM) ? Text.setting(@where, text.partition("=").last) : text
+    end
 
     # Returns the current value of the environment variable that the token came from, or nil.
     def variable = (Text.variable(@where) if VARIABLES.include?(@where))
