@@ -203,6 +203,7 @@ $(B)/logs/tests/integration/cluster/test_disk_full.log: $(B)/tests/chaos/shim.so
 $(call passed,tests/integration/security/test_lagging_nodes.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
 $(call passed,tests/integration/security/test_operate.sh): $(call texts,tests/integration/security/operate)
 $(call passed,tests/integration/relay/test_relay_timeout.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
+$(call passed,tests/integration/order/test_overload_order.sh): $(B)/tests/chaos/shim.so $(call texts,tests/integration/harness)
 $(B)/logs/tests/integration/cluster/test_failover.log: private ARGUMENTS := $(if $(filter release,$(VARIANT)),5,2)
 
 ifeq ($(VARIANT),release)

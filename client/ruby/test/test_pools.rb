@@ -32,6 +32,15 @@ class PoolsTest < Minitest::Test
     assert_equal [[:main, 1, "a=5"], [:main, 4, "b=1"]], pools(queues: %w[a=5 b=1], concurrency: { a: 1 })
   end
 
+  def test_equal_weights_give_the_weight_one_to_each_queue_without_a_weight
+    %w[a b].each { |queue| define(queue) }
+    claimed = [{}, { equal_weights: false }, { queues: %w[a b] }, { queues: %w[a=5 b], equal_weights: true }].map do |options|
+      worker = Kathikon::Worker.new(client: MAIN, **options)
+      Kathikon::Pool.new(Struct.new(:worker).new(worker), worker.plans.first, 0, nil).instance_variable_get(:@queues).with_weights
+    end
+    assert_equal [%w[a=1 b=1], %w[a b], %w[a b], %w[a=5 b=1]], claimed
+  end
+
   def test_a_queue_is_served_on_the_clusters_whose_tasks_use_it
     define("pay", client: BILLING)
     assert_equal [[:billing, 7, "pay"]], pools(concurrency: 7)
