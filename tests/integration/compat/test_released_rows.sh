@@ -41,10 +41,11 @@ core)
   ;;
 current)
   cp -r client deploy "$tree"
-  # These rows test a behavior that was removed on purpose.
-  omitted='^(compat, |bulk actions below|declared schedules|cancel a job that fails meanwhile|find a job, list workers)'
+  # These rows test a behavior that was removed on purpose. So do the last two steps of a row that ends with advice to upgrade the node.
+  omitted='^(compat, |bulk actions below|cancel a job that fails meanwhile)'
   for file in "$suite"/*rows.json; do
-    jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not))' "$file" >"$scratch/rows" || fail "cannot read $file"
+    jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not) | if .steps[-1][-1] == "release 0.5" then .steps |= .[:-2] else . end)' \
+      "$file" >"$scratch/rows" || fail "cannot read $file"
     mv "$scratch/rows" "$file"
   done
   ;;
