@@ -54,8 +54,8 @@ def unquote(literals: str) -> str:
 
 def number(expression: str) -> int:
     """Evaluates a C product such as `(64u * 1024)` or `8 * MIB`."""
-    names = {"KIB": 2**10, "MIB": 2**20, "GIB": 2**30, "INT64_MAX": 2**63 - 1, "UINT8_MAX": 255}
-    names.update((name, int(value)) for name, value in re.findall(r"#define (LEVEL_SERVED_MIN) (\d+)u", read("raft_fsm/fsm.h")))
+    names = {"KIB": 2**10, "MIB": 2**20, "GIB": 2**30, "INT64_MAX": 2**63 - 1}
+    names.update((name, int(value)) for name, value in re.findall(r"#define (LEVEL_SERVED_MIN|FSM_LEVEL) (\d+)u", read("raft_fsm/fsm.h")))
     return math.prod(names.get(word) or int(word.rstrip("ul")) for word in re.findall(r"\w+", expression))
 
 

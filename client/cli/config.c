@@ -80,15 +80,16 @@ static const char *value_error(enum cli_global key, const char *value)
 
 const char *config_apply_line(struct cli *cli, char *line)
 {
+    static char message[128]; /* The CLI is single-threaded. */
     struct config_line parsed = config_line_parse(line);
     if (parsed.kind == CONFIG_LINE_EMPTY) return NULL;
+    if (config_line_has_stray(&parsed, message)) return message;
     if (parsed.kind != CONFIG_LINE_SETTING) return CONFIG_LINE_ERROR;
     if (parsed.cli_key < 0) return key_unknown(parsed.key);
     enum cli_global key = keys[parsed.cli_key].key;
     char stray[USER_INPUT_WHY_SIZE];
     struct slice plain;
     if (!user_input_setting(slice_text(parsed.value), &plain, stray)) {
-        static char message[128]; /* The CLI is single-threaded. */
         (void)snprintf(message, sizeof(message), "%s %s", keys[parsed.cli_key].name, stray);
         return message;
     }

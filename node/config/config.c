@@ -187,6 +187,8 @@ static bool parse_line(struct file_reader *reader, char *line)
 {
     if (reader->line == 1 && strncmp(line, "\xef\xbb\xbf", 3) == 0) line += 3; /* A UTF-8 BOM. */
     struct config_line parsed = config_line_parse(line);
+    char stray[CONFIG_STRAY_SIZE];
+    if (config_line_has_stray(&parsed, stray)) return file_error(reader, stray);
     if (parsed.kind == CONFIG_LINE_INVALID) return file_error(reader, CONFIG_LINE_ERROR);
     if (parsed.kind == CONFIG_LINE_SETTING) return on_setting(reader, &parsed);
     if (parsed.kind == CONFIG_LINE_SECTION) reader->in_section = parsed.key[0] != '\0';

@@ -116,7 +116,7 @@ static const struct config_key keys[] = {
     KEY(max_inflight_batches, CONFIG_NUMBER, "32", 1, 64,
         "The maximum number of Raft log entries that the leader writes and replicates at the same "
         "time. Despite its name, this setting does not affect batches of jobs."),
-    KEY(hold_level, CONFIG_NUMBER, "", LEVEL_SERVED_MIN, UINT8_MAX,
+    KEY(hold_level, CONFIG_NUMBER, "", LEVEL_SERVED_MIN, FSM_LEVEL,
         "Keep the cluster at this feature level, so that you can roll back an upgrade. One node's "
         "setting suffices. Default: the level rises an hour after all nodes were upgraded."),
 };

@@ -215,10 +215,12 @@ static void levels_find(struct overview *overview)
         const struct node_view *view = view_of(overview, &overview->list->members[i]);
         if (view == NULL || view->list == NULL) return; /* Do not wait for that member again. */
     }
-    if (members_levels(overview->list, overview->views->timeout_ms, &levels, why) &&
-        levels.common > stats.level) {
-        overview->level_possible = levels.common;
-    }
+    if (!members_levels(overview->list, overview->views->timeout_ms, &levels, why)) return;
+    if (levels.common > stats.level) overview->level_possible = levels.common;
+    if (levels.hold == UINT32_MAX || levels.hold <= stats.level) return;
+    cli_message("warning: node %" PRIu64 " holds feature level %" PRIu32 ", which does not prevent "
+                "the raise. To keep a rollback possible, hold the current level, %" PRIu32,
+                levels.holder, levels.hold, stats.level);
 }
 
 /* Reports that no node has sent its member list, and why any nodes have rejected the login. */

@@ -44,10 +44,21 @@ void feature_level_receive(struct peer *peer, uint16_t features)
     peer->level = (struct member_level){.known = known, .allowed = known - held};
 }
 
+/* Ends the wait for a raise. */
+static void stop_waiting(struct replica *r)
+{
+    if (r->serving && r->feature_level.next > fsm_level(r->fsm)) {
+        replica_log_event(r, 2,
+                          "event=upgrade_postponed text=\"a node is down, runs an older release or "
+                          "holds the feature level, so the leader no longer plans to raise it\"");
+    }
+    r->feature_level.next = 0;
+}
+
 void feature_level_on_connection(struct replica *r, struct peer *peer)
 {
     peer->level = (struct member_level){.known = 0};
-    if (members_find_const(&r->members, peer->id) != NULL) r->feature_level.next = 0;
+    if (members_find_const(&r->members, peer->id) != NULL) stop_waiting(r);
 }
 
 void feature_level_on_leader(struct replica *r)
@@ -176,9 +187,12 @@ static void schedule(struct replica *r)
     uint32_t allowed = feature_level_common(r).allowed;
     uint32_t next = allowed > fsm_level(r->fsm) ? allowed : 0;
     if (next == state->next) return;
+    if (next == 0) {
+        stop_waiting(r);
+        return;
+    }
     state->next = next;
     state->raise_ms = r->now.mono_ms + r->options.level_raise_delay_ms;
-    if (next == 0) return;
     replica_log_event(r, 2,
                       "event=upgrade_possible level=%u text=\"all nodes support feature level %u, "
                       "so the leader raises the level in %u minutes. To keep a rollback possible, "

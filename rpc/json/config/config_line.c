@@ -1,7 +1,10 @@
 #include "rpc/json/config/config_line.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
+
+#include "rpc/json/user_input.h"
 
 static const struct {
     const char *name;
@@ -49,6 +52,7 @@ struct config_line config_line_parse(char *text)
     char *separator = strpbrk(text, text[0] == '[' ? "]" : "=:");
     if (separator == NULL) {
         line.kind = CONFIG_LINE_INVALID;
+        line.key = trim(text);
         return line;
     }
     *separator = '\0';
@@ -65,4 +69,14 @@ struct config_line config_line_parse(char *text)
     }
     line.value = trim(separator + 1);
     return line;
+}
+
+bool config_line_has_stray(const struct config_line *line, char why_out[CONFIG_STRAY_SIZE])
+{
+    char why[USER_INPUT_WHY_SIZE];
+    struct slice plain;
+    if (line->key == NULL || user_input_setting(slice_text(line->key), &plain, why)) return false;
+    (void)snprintf(why_out, CONFIG_STRAY_SIZE, "the %s %s",
+                   line->kind == CONFIG_LINE_SETTING ? "key" : "line", why);
+    return true;
 }

@@ -25,7 +25,7 @@ enum config_line_kind {
 
 struct config_line {
     enum config_line_kind kind;
-    char *key;   /* Set for a setting and a section. */
+    char *key;   /* The key of a setting, the name of a section, or an invalid line. */
     char *value; /* Set for a setting. It keeps its quotes. */
     int cli_key; /* The setting's row in CONFIG_CLI_KEYS, or -1. Letter case is ignored. */
 };
@@ -33,5 +33,11 @@ struct config_line {
 /* Parses one line in place, and returns its parts, which point into @text. Removes the white space
  * around a setting's key and value. A semicolon after a space or a tab starts a comment. */
 struct config_line config_line_parse(char *text);
+
+#define CONFIG_STRAY_SIZE 80u
+
+/* Returns true if the key of @line is not UTF-8, or has a typographic quote or an invisible character
+ * at either end. Then writes an error that shows the character to @why_out. */
+bool config_line_has_stray(const struct config_line *line, char why_out[CONFIG_STRAY_SIZE]);
 
 #endif

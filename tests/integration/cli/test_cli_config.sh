@@ -28,6 +28,8 @@ quote='starts with the typographic quote U+201C; remove it' invisible='ends with
 cp token '“token”'
 expect 2 "config, line 1: token_file $quote" 'token_file = “token”'
 expect 2 "config, line 2: nodes $invisible" 'data = /d\nnodes = 127.0.0.1:1\xc2\xa0'
+expect 2 "config, line 1: the key $invisible" 'color\xc2\xa0= never'
+expect 2 'config, line 2: the line starts with the invisible character U+200B; remove it' 'color = never\n\xe2\x80\x8b'
 for name in KATHIKON_{NODES,TIMEOUT,COLOR,TOKEN,TOKEN_FILE,USER_TOKEN,TLS_CA,TLS_CERT,TLS_KEY}; do
   (export "$name="$'\xe2\x80\x9ctoken' && expect 2 "$name $quote" '') || exit 1
 done

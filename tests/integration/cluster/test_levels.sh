@@ -103,9 +103,10 @@ expect_status '.level_note // "" | test("no response from node 2[.]")'
 KTH_PRETEND_LEVEL=$floor start_member held/2
 expect_status '.level_note // "" | test("an older release runs on node 2[.]")'
 stop_node held/2
-start_member held/2
+KATHIKON_HOLD_LEVEL=$newest start_member held/2
 expect_status ".level == $floor and .level_raise_in_ms > 3000000 and .level_raise_in_ms <= 3600000"
-"$kathikon" cluster status | matches "the feature level rises from $floor to $newest in [0-9]* minutes" || fail 'the raise is not announced'
+"$kathikon" cluster status 2>&1 | matches "node 2 holds feature level $newest, which does not" || fail 'a useless hold is not reported'
+"$kathikon" cluster status 2>/dev/null | matches "the feature level rises from $floor to $newest in [0-9]* minutes" || fail 'the raise is not announced'
 "$kathikon" --yes cluster upgrade >/dev/null || fail 'cluster upgrade'
 expect_status ".level == $newest and .level_note == null and .level_raise_in_ms == null"
 "$kathikon" cluster status | matches "^Feature level: ${newest}[.]" || fail 'the status does not show the level'

@@ -222,6 +222,7 @@ TEST(a_member_that_is_down_prevents_the_raise_and_restarts_the_wait)
     cluster_run(cluster, DELAY_MS - SETTLE_MS);
     cluster_stop(cluster, down);
     assert_int_equal(level_after(2 * DELAY_MS), PREVIOUS);
+    assert_non_null(cluster_note(cluster, ask_leader(cluster), "event=upgrade_postponed"));
     assert_int_equal(raise_now(), KTH_ERR_VERSION);
     cluster_start(cluster, down);
     assert_int_equal(level_after(DELAY_MS - SETTLE_MS), PREVIOUS);
