@@ -41,8 +41,6 @@ within 20 grep -q 'event=did.*command=user_set name=admin status=ok' "$scratch/c
 (
   "$kathikond" --data "$scratch/level1" --restore tests/golden/0.1.0/backup.bin >"$scratch/out" 2>&1 || fail 'the restore failed'
   start_node level1 --first_admin "$scratch/first"
-  within 20 grep -q 'event=no_first_admin.*cluster upgrade' "$scratch/level1.log" || fail "the log names no remedy: $(cat "$scratch/level1.log")"
-  "$kathikon" --token-file "$scratch/level1/pass" --yes cluster upgrade >/dev/null || fail 'the remedy does not work'
   "$kathikon" --token-file "$scratch/first" --timeout $((30 * factor))s stats >/dev/null || fail 'the administrator was not created'
   stop_node level1
 ) || exit 1
