@@ -75,8 +75,8 @@ struct member_level feature_level_of(const struct replica *r, uint64_t id)
     if (id == r->options.id) return own_level(r);
     for (uint32_t i = 0; i < r->peer_count && replica_is_leader(r); i++) {
         const struct peer *peer = &r->peers[i];
-        if (peer->id == id && r->now.mono_ms - peer->response_ms < silent_ms_max)
-            return peer->level;
+        bool responds = r->now.mono_ms - peer->response_ms < silent_ms_max;
+        if (peer->id == id && responds) return peer->level;
     }
     return (struct member_level){.known = 0};
 }

@@ -204,8 +204,9 @@ static bool is_line_error(enum kth_status status)
 static bool fall_back(struct ndjson_group *group)
 {
     struct call *call = &group->upstream.call;
-    if (call->status != KTH_ERR_REFUSED || group->forbids_fallback || group->fallback.size == 0)
+    if (call->status != KTH_ERR_REFUSED || group->forbids_fallback || group->fallback.size == 0) {
         return false;
+    }
     const struct buffer rejected = call->command;
     call->command = group->fallback;
     group->fallback = rejected;
