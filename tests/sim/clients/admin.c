@@ -324,6 +324,8 @@ static void batch_delete(struct actor *actor)
 static void level(struct actor *actor)
 {
     struct command_level level = {.level = upgrade_level_wanted(actor->sim)};
+    /* I25 finds a command's sender by its bytes, which must differ from the leader's own raise. */
+    if (actor->request.guest != 0) level.level = 2;
     command_encode_level(actor_command(actor), &level);
     actor_ask(actor, COMMAND_LEVEL, 0);
 }
