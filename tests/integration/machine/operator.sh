@@ -28,5 +28,5 @@ install_packages() {
     scp kathikond_*.deb kathikon_*.deb "${machine##*/}:"
     ssh "${machine##*/}" sudo apt install -y ./kathikond_*.deb ./kathikon_*.deb
   done
-  sudo apt install -y ./kathikon_*.deb
+  sudo apt install -y ./kathikond_*.deb ./kathikon_*.deb
 }
