@@ -13,6 +13,7 @@ from .errors import (
     NotFound,
     OutcomeUnknown,
     Refused,
+    ResultDropped,
     ResultsGone,
     Retry,
     Snooze,
@@ -31,6 +32,6 @@ __version__ = "0.11.0.dev0"
 __all__ = [
     "Attempt", "Batch", "Client", "Conflict", "Discard", "Error", "Full", "Invalid", "Job", "JobFailed", "Made", "NewJob", "NotFound",
     "Options", "Outcome", "OutcomeUnknown", "Refused", "Results", "ResultsGone", "Retry", "Snooze", "Spool", "Stopped", "Task", "Unavailable", "Worker",
-    "BulkResult", "Change", "Cron", "OptionArguments", "QueueSettings", "Selection", "WAITING",
+    "BulkResult", "Change", "Cron", "OptionArguments", "QueueSettings", "ResultDropped", "Selection", "WAITING",
     "current", "step", "step_async", "stop_workers", "task",
 ]

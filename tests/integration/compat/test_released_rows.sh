@@ -43,6 +43,10 @@ current)
   cp -r client deploy "$tree"
   # These rows test a behavior that was removed on purpose. So do the last two steps of a row that ends with advice to upgrade the node.
   omitted='^(compat, |bulk actions below|cancel a job that fails meanwhile)'
+  # These rows expect a warning, or an outcome that hides a stop, a rollback or an unsavable step.
+  omitted+='|^(session, short lifetime|pools, a client per queue|a handled exception|step, handled |stop swallowed, )'
+  omitted+='|^(stop replaced, (one|last) attempt|around, presumed loss|transaction, (outage|ignored cancel)|checkpoint, unmarked$)'
+  omitted+='|^(step, (rollback|failed commit|failure after commit)|an unmarked step runs again)'
   for file in "$suite"/*rows.json; do
     jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not) | if .steps[-1][-1] == "release 0.5" then .steps |= .[:-2] else . end)' \
       "$file" >"$scratch/rows" || fail "cannot read $file"

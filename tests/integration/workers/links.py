@@ -27,6 +27,8 @@ class Link:
         self.before = {}  # by a text in a request's body: a coroutine function to await once, before forwarding the request
         self.responses = {}  # by a text in a request's body: the response that replaces the node's
         self.connections = set()  # a task for each connection
+        self.readers = set()  # of the open connections
+        self.connections_max = 0  # the most that were open at once
         self.forgotten = set()
         self.uploads = set()  # the readers of the slow uploads, which block health checks
         self.server = None
@@ -48,7 +50,11 @@ class Link:
             self.fault = fault
 
     def _accept(self, reader, writer):
-        self.connections.add(asyncio.ensure_future(self._serve(reader, writer)))
+        serving = asyncio.ensure_future(self._serve(reader, writer))
+        serving.add_done_callback(lambda _: self.readers.discard(reader))
+        self.connections.add(serving)
+        self.readers.add(reader)
+        self.connections_max = max(self.connections_max, sum(not one.at_eof() and not one.exception() for one in self.readers))
 
     async def _serve(self, reader, writer):
         with contextlib.closing(writer), contextlib.suppress(asyncio.IncompleteReadError, OSError):

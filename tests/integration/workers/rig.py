@@ -11,6 +11,7 @@ import tempfile
 import time
 from pathlib import Path
 
+from call_run import CallRun
 from management_run import ManagementRun
 from nodes import AT_ONCE, BUILD, HERE, ROOT, cluster, environment, held_level
 from pool_run import ClustersRun, PoolRun
@@ -70,6 +71,8 @@ async def judge(node, runtime, row, folder, gate):
             run = TokenRun(node, runtime, row, folder, producer_command(runtime, folder))
         elif "settings" in row and "steps" in row:
             run = SettingsRun(node, runtime, row, folder, producer_command(runtime, folder))
+        elif "calls" in row:
+            run = CallRun(node, runtime, row, folder, producer_command(runtime, folder))
         elif "steps" in row:
             run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
         elif "helper" in row:
@@ -91,6 +94,7 @@ async def judge(node, runtime, row, folder, gate):
 def chosen_rows(names):
     rows = [row for file in ("producer_rows.json", "management_rows.json", "tester_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     rows += [{"pools": True, "only": list(PRODUCERS), **row} for row in json.loads((HERE / "pool_rows.json").read_text())]
+    rows += [{"calls": True, **row} for row in json.loads((HERE / "call_rows.json").read_text())]
     unknown = set(names) - {row["name"] for row in rows}
     if unknown:
         sys.exit(f"no such row: {', '.join(sorted(unknown))}; there are: {', '.join(row['name'] for row in rows)}")

@@ -1,6 +1,7 @@
 """Runs one row of rows.json with a worker."""
 import asyncio
 import contextlib
+import json
 import math
 import os
 import re
@@ -26,6 +27,7 @@ LATE = "claimed, released, "  # on a machine that stands still for as long as a 
 ON_CLIENT_PORT = ("work", "libkathikon")  # they speak the client protocol, all others HTTP
 CONCURRENCY = 2  # of a worker, unless its row sets another
 LEASE = 4 * FACTOR  # seconds
+OVERDUE_SECONDS = 30  # for which a job keeps its lease after its time limit
 HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
 YEAR_MS = 365 * 24 * HOUR * 1000
 BULK_JOBS = 1000  # in one request
@@ -100,15 +102,15 @@ class Run:
     async def has_started(self):
         return self.started.exists() and self.started.read_text() != ""
 
-    async def enqueue(self, name):
+    async def enqueue(self, name, **more):
         node, queue = self.place(name)
         job = {"worker": name.partition("@")[0], "queue": queue, "args_text": self.row.get("args_text", "{}"),
-               "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch}
+               "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch, **more}
         return (await node.call("POST", "/v1/jobs", job))["id"]
 
-    async def add(self, name):
+    async def add(self, name, **more):
         """Enqueues a job whose history is judged."""
-        self.jobs.append((name, await self.enqueue(name)))
+        self.jobs.append((name, await self.enqueue(name, **more)))
 
     async def prepare(self):
         """Configures the queue, and enqueues the jobs that wait when the worker starts."""
@@ -117,7 +119,8 @@ class Run:
         if self.row.get("batch"):
             self.batch = {"batch": (await self.node.call("POST", "/v1/batches", {"note": self.queue}))["id"]}
         for name in self.row["jobs"]:
-            await self.add(name)
+            is_dependent = self.row.get("after") and name == self.row["jobs"][-1]
+            await self.add(name, **{"after": [id for _, id in self.jobs]} if is_dependent else {})
         if self.batch:
             await self.node.call("POST", f"/v1/batches/{self.batch['batch']}/close")
 
@@ -226,6 +229,10 @@ class Run:
 
             if not await within(PATIENCE, has_expired):
                 raise AssertionError("the lease is still being renewed")
+        elif step == "stays executing":
+            await asyncio.sleep(min(LEASE, OVERDUE_SECONDS / 2) + 1)
+            if (job := await self.record(*self.jobs[0]))["state"] != "executing":
+                raise AssertionError(f"the job has not kept its lease: {story(job)}")
         elif step == "watchdog sleeps":
             samples = []
 
@@ -262,6 +269,20 @@ class Run:
         state = (await self.node.call("GET", f"/v1/batches/{batches[0]}"))["state"]
         return "" if state == "succeeded" else f"the batch is {state}"
 
+    async def fault_of_data(self) -> str:
+        """Describes the first result or checkpoint that differs from what the row wants. Returns "" if there is none."""
+        for name, id in self.jobs:
+            if pattern := self.row.get("results", {}).get(name):
+                job = await self.record(name, id)
+                result = json.dumps(next((job[key] for key in ("result", "result_text", "result_base64") if key in job), None), sort_keys=True)
+                if not re.fullmatch(pattern, result):
+                    return f"{name}: the result is {result[:300]}"
+        if "saved" in self.row:
+            checkpoint = (await self.node.call("GET", f"/v1/jobs/{self.jobs[0][1]}/checkpoint")).get("checkpoint")
+            if sorted(checkpoint or {}) != self.row["saved"]:
+                return f"the checkpoint is {checkpoint}"
+        return ""
+
     async def fault_of_rest(self, proxy, worker):
         if proxy.in_place > self.row.get("requests", 1e9):
             return f"{proxy.in_place} requests"
@@ -279,10 +300,9 @@ class Run:
                 await within(PATIENCE, ended)
             if worker.poll() != wanted and not (wanted == "failure" and worker.poll()):
                 return "the worker lives" if worker.poll() is None else f"the worker ended with {worker.poll()}"
-        texts = self.row.get("log", [])
-        if "log_if_completed" in self.row and (await self.record(*self.jobs[0]))["state"] == "completed":
-            texts = [*texts, self.row["log_if_completed"]]
-        for text in texts:
+        if not re.search(self.row.get("log_matches", "").encode(), (self.folder / "log").read_bytes()):
+            return f"the worker's output does not match {self.row['log_matches']!r}"
+        for text in self.row.get("log", []):
             if text.encode() not in (self.folder / "log").read_bytes():
                 return f"the worker's output lacks {text!r}"
         if "log_once" in self.row and (count := (self.folder / "log").read_bytes().count(self.row["log_once"].encode())) != 1:
@@ -326,7 +346,7 @@ class Run:
                 for step in self.row.get("then", []):
                     await self.step(step, worker, proxy)
                 await within(PATIENCE, is_good)
-                return proxy.audit.fault or fault or await self.fault_of_rest(proxy, worker)
+                return proxy.audit.fault or fault or await self.fault_of_rest(proxy, worker) or await self.fault_of_data()
             finally:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(worker.pid, signal.SIGKILL)

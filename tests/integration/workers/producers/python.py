@@ -14,10 +14,13 @@ import ctypes
 import json
 import os
 import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from datetime import datetime, timezone
 from types import SimpleNamespace
 
-from kathikon import Client, Cron, Invalid, NewJob, OutcomeUnknown, Refused
+from kathikon import Client, Cron, Invalid, JobFailed, NewJob, OutcomeUnknown, Refused, ResultDropped, task
 
 resolve = socket.getaddrinfo
 # This propagator imitates OpenTelemetry, which also keeps the current span in a context variable.
@@ -39,9 +42,36 @@ def getaddrinfo(host, *arguments, **more):
     return [resolve(socket.inet_ntoa(records[at:at + 4]), *arguments, **more)[0] for at in range(12, len(records), 16)]
 
 
+def options_of(given):
+    return {**given, **{name: datetime.fromtimestamp(given[name], timezone.utc) for name in ("at", "expires_at") if name in given}}
+
+
 def job_of(task, args, options):
-    times = {name: datetime.fromtimestamp(options[name], timezone.utc) for name in ("at", "expires_at") if name in options}
-    return NewJob(task, args).with_options(**{**options, **times})
+    return NewJob(task, args).with_options(**options_of(options))
+
+
+def submit(defaults, options=None, id=None, copy=None, beside=None):
+    job = task("t", **options_of(defaults))(lambda: None).options(**options_of(options or {})).job()
+    job = (replace(job, id=id) if id else job).with_options(**options_of(copy or {}))
+    return client.enqueue(job, **options_of(beside or {})).id
+
+
+async def results_async(endless, ids, queue):
+    waits = [asyncio.ensure_future(client.result_async(id)) for id in endless + ids]
+    await asyncio.sleep(0)
+    await client.enqueue_async(NewJob("t", {}), queue=queue)
+    return await asyncio.gather(*waits[len(endless):])
+
+
+def results(endless, ids, queue):
+    if loop:
+        return loop.run_until_complete(results_async(endless, ids, queue))
+    for id in endless:
+        threading.Thread(target=client.result, args=[id], daemon=True).start()
+    with ThreadPoolExecutor(len(ids)) as threads:
+        values = threads.map(client.result, ids)
+        client.enqueue(NewJob("t", {}), queue=queue)
+        return list(values)
 
 
 def outcome(do, jobs, trace):
@@ -62,12 +92,18 @@ def manage(call, arguments):
     if "schedules" in arguments:
         arguments["schedules"] = {name: Cron(job=NewJob("t", {}), **rule) for name, rule in arguments["schedules"].items()}
     try:
+        if call in ("submit", "results"):
+            return globals()[call](**arguments)
         if hasattr(client, call):
             return getattr(client, call)(**arguments)
         jobs = client.jobs(**arguments)
         return selections[call](jobs) if call in selections else getattr(jobs, call)()
-    except Invalid as error:
+    except (TypeError, ValueError) as error:
         return f"invalid: {error}"
+    except ResultDropped as error:
+        return f"dropped: {error}"
+    except JobFailed as error:
+        return f"failed: {error}"
     except Refused:
         return "refused"
 
