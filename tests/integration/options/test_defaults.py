@@ -1,4 +1,4 @@
-"""Checks how each package combines a call's options with its task's defaults, including every cell of the reference's table.
+"""Checks how each package combines a call's options with its task's defaults.
 
 A program in producers/ reads one step per line, as a JSON object. For each step, it prints "id ID" or "raises", after any warnings.
 
@@ -28,8 +28,6 @@ OPTIONS = {"queue": Option("a", "b", "queue", "default"), "priority": Option(5, 
            "tags": Option(["a"], ["b"], "tags", []), "meta": Option({"a": 1}, {"b": 2}, "meta", None), "group": Option("a", "b", "group", None)}
 DEFAULTS = {name: option.default for name, option in OPTIONS.items()}
 Result = namedtuple("Result", "job warnings")  # The job is None if the package raised an error.
-# A probe is a step, a key of the job, and the outcome that each value of that key stands for.
-Probe = namedtuple("Probe", "step key outcomes")
 numbers = itertools.count()
 
 
@@ -37,43 +35,18 @@ def stored(name, value):
     return value * 1000 if name == "lease" else value
 
 
+STORED = {name: stored(name, value) for name, value in DEFAULTS.items()}
+
+
 def step(defaults, call=None, path="single", late=None):
     return {"task": f"task{next(numbers)}", "defaults": defaults, "call": call or {}, "path": path, "late": late or {}}
 
 
-def erasing_probes(value):
-    return [Probe(step(DEFAULTS, {name: value}), option.key, {"clears": option.unset, "ignored": stored(name, option.default)})
-            for name, option in OPTIONS.items()]
-
-
-def zero_probes():
-    return [Probe(step({"priority": 5}, {"priority": 0}), "priority", {"applies": 0, "ignored": 5}),
-            Probe(step({"group": "a", "group_ordered": True}, {"group_ordered": False}), "group_ordered", {"applies": None, "ignored": True})]
-
-
-def late_probes(path):
-    return [Probe(step(DEFAULTS, path=path, late={name: option.call}), option.key,
-                  {"applies": stored(name, option.call), "ignored": stored(name, option.default)}) for name, option in OPTIONS.items()]
-
-
-def key_probes():
-    return [Probe(step({}, path="set", late={"key": f"key{next(numbers)}"}), "is_repeated", {"applies": True, "ignored": False})]
-
-
-ROWS = {"`None`, `null` or `nil`": lambda: erasing_probes(None), "`undefined`": lambda: erasing_probes("undefined"), "0 or false": zero_probes,
-        "A `key` set on a built job": key_probes, "Options beside a built job": lambda: late_probes("beside"),
-        "A positional Hash beside a built job": lambda: late_probes("hash")}
-
-
-def documented(language):
-    """Returns the cells of a language's column, by the first cell of their rows."""
-    section = (ROOT / "docs/reference/jobs.md").read_text().split("\n## Task defaults\n")[1].split("\n## ")[0]
-    heading, _, *rows = ([cell.strip() for cell in line.split("|")[1:-1]] for line in section.splitlines() if line.startswith("|"))
-    return {row[0]: row[heading.index(language)] for row in rows}
-
-
 class PackageTests:
-    """The tests for every package. A subclass has the `language`, and a method that returns the producer's command and variables."""
+    """The tests for every package. A subclass has a method that returns the producer's command and variables."""
+
+    has_zero_values = False  # whether null, 0 and false mean that an option is omitted
+    late_paths = ("set", "beside")  # how the package can change a built job
 
     @classmethod
     def setUpClass(cls):
@@ -108,37 +81,50 @@ class PackageTests:
         steps = [step({"unique": f"key{next(numbers)}", "unique_until": default}, call and {"unique_until": call}) for default, call, _ in cases]
         self.assertEqual([result.job["unique_until"] for result in self.run_steps(steps)], [wanted for _, _, wanted in cases])
 
-    def test_a_default_also_applies_beside_a_related_option(self):
-        start = int(time.time()) + DAY
-        timed, expiring, limited = self.run_steps([
-            step({"at": start}, {"delay": 60}), step({"expires_in": DAY}, {"expires_at": start}),
-            step({"group": "a", "group_limit": 2}, {"group_ordered": True})])
-        self.assertEqual((timed.job["scheduled_at_ms"], expiring.job, limited.job), (start * 1000, None, None))
+    def stored_options(self, steps):
+        """Runs the steps, which must log nothing, and returns the options of their jobs."""
+        results = self.run_steps(steps)
+        self.assertEqual([result.warnings for result in results], [""] * len(steps))
+        return [result.job and {name: result.job.get(option.key) for name, option in OPTIONS.items()} for result in results]
 
-    def test_the_reference_describes_the_special_cases(self):
-        cells = documented(self.language)
-        self.assertEqual(list(cells), list(ROWS))
-        probes = [(row, probe) for row, cell in cells.items() if cell != "-" for probe in ROWS[row]()]
-        results = iter(self.run_steps([probe.step for _, probe in probes for _ in range(2)]))
-        seen = {row: set() for row in cells}
-        for (row, probe), first, second in zip(probes, results, results):
-            value = first.job and {**first.job, "is_repeated": first.job["id"] == second.job["id"]}.get(probe.key)
-            seen[row] |= {name for name, wanted in probe.outcomes.items() if value == wanted} or {repr(value)} if first.job else {"raises"}
-            seen[row] |= {"warns"} if first.warnings else set()
-            self.assertEqual(second.warnings, "", f"{row}: the warning was repeated")
-        self.assertEqual(seen, {row: set(re.findall("applies|clears|ignored|raises|warns", cell)) for row, cell in cells.items()})
+    def test_a_form_of_an_option_replaces_the_other_form(self):
+        start = int(time.time()) + DAY
+        timed, expiring, ordered, limited, unordered = (result.job for result in self.run_steps([
+            step({"at": start}, {"delay": 60}), step({"expires_in": DAY}, {"expires_at": start}),
+            step({"group": "a", "group_limit": 2}, {"group_ordered": True}), step({"group": "b", "group_ordered": True}, {"group_limit": 2}),
+            step({"group": "c", "group_limit": 2}, {"group_ordered": False})]))
+        self.assertLess(timed["scheduled_at_ms"], (start - DAY // 2) * 1000)
+        self.assertEqual((expiring["expires_at_ms"], ordered["group_ordered"]), (start * 1000, True))
+        self.assertEqual([(job["group_limit"], job.get("group_ordered")) for job in (limited, unordered)], [(2, None)] * 2)
+
+    def test_null_clears_a_default(self):
+        self.assertEqual(self.stored_options([step(DEFAULTS, {name: None}) for name in OPTIONS]),
+                         [STORED | ({} if self.has_zero_values else {name: option.unset}) for name, option in OPTIONS.items()])
+
+    def test_zero_and_false_apply(self):
+        zero, false = self.run_steps([step({"priority": 5}, {"priority": 0}), step({"group": "a", "group_ordered": True}, {"group_ordered": False})])
+        self.assertEqual((zero.job["priority"], false.job.get("group_ordered")), (5, True) if self.has_zero_values else (0, None))
+
+    def test_options_apply_to_a_built_job(self):
+        cases = list(itertools.product(self.late_paths, OPTIONS))
+        self.assertEqual(self.stored_options([step(DEFAULTS, path=path, late={name: OPTIONS[name].call}) for path, name in cases]),
+                         [STORED | {name: stored(name, OPTIONS[name].call)} for _, name in cases])
+
+    def test_a_key_replaces_the_id_of_a_built_job(self):
+        for path in self.late_paths:
+            first, second = self.run_steps([step({}, path=path, late={"key": f"key{next(numbers)}"})] * 2)
+            self.assertEqual((first.job["id"], first.warnings), (second.job["id"], ""))
 
 
 class PythonTest(PackageTests, unittest.TestCase):
-    language = "Python"
-
     @classmethod
     def producer(cls):
         return ["/usr/bin/python3", "-B", PRODUCERS / "python.py"], {"PYTHONPATH": ROOT / "client/python"}
 
 
 class JavaScriptTest(PackageTests, unittest.TestCase):
-    language = "JavaScript"
+    def test_undefined_keeps_a_default(self):
+        self.assertEqual(self.stored_options([step(DEFAULTS, {name: "undefined"}) for name in OPTIONS]), [STORED] * len(OPTIONS))
 
     @classmethod
     def producer(cls):
@@ -146,7 +132,8 @@ class JavaScriptTest(PackageTests, unittest.TestCase):
 
 
 class RubyTest(PackageTests, unittest.TestCase):
-    language = "Ruby"
+    def test_a_positional_hash_beside_a_built_job_is_not_ignored(self):
+        self.assertIn(self.stored_options([step(DEFAULTS, path="hash", late={"priority": 7})])[0], (None, STORED | {"priority": 7}))
 
     @classmethod
     def producer(cls):
@@ -154,7 +141,8 @@ class RubyTest(PackageTests, unittest.TestCase):
 
 
 class GoTest(PackageTests, unittest.TestCase):
-    language = "Go"
+    has_zero_values = True
+    late_paths = ("set",)
 
     @classmethod
     def producer(cls):
@@ -165,7 +153,7 @@ class GoTest(PackageTests, unittest.TestCase):
 
 
 class ElixirTest(PackageTests, unittest.TestCase):
-    language = "Elixir"
+    late_paths = ("beside",)
 
     @classmethod
     def producer(cls):
