@@ -3,7 +3,6 @@
 require "kathikon/testing"
 require "kathikon/worker"
 require "minitest/autorun"
-require_relative "replace"
 
 # Tests how jobs are encoded, and how their outcomes are determined.
 class JobsTest < Minitest::Test
@@ -15,35 +14,48 @@ class JobsTest < Minitest::Test
 
   def test_options_become_words_of_the_api
     at = Time.at(1_797_740_008, 14, :millisecond)
-    job = Kathikon::NewJob.new("w", { to: "x" }, at: at, delay: 0.0001, lease: 30, unique: "u", unique_until: 2, replace: true,
+    job = Kathikon::NewJob.new("w", { to: "x" }, at: at, expires_in: 0.0001, lease: 30, unique: "u", unique_until: 2, replace: true,
                                                  after: ["a", Kathikon::Job.new("b")], queue: nil)
-    assert_equal({ "worker" => "w", "schedule_at_ms" => 1_797_740_008_014, "schedule_in_ms" => 1, "lease_ms" => 30_000, "unique_key" => "u",
+    assert_equal({ "worker" => "w", "schedule_at_ms" => 1_797_740_008_014, "expires_in_ms" => 1, "lease_ms" => 30_000, "unique_key" => "u",
                    "unique_until" => 2000, "unique_replace" => true, "after" => %w[a b], "args" => { to: "x" } }, job.later)
-    assert_match(/unknown job option: to/, assert_raises(ArgumentError) { Kathikon::NewJob.new("w", to: "x") }.message)
+    assert_match(/unknown option "to".*in braces/, assert_raises(ArgumentError) { Kathikon::NewJob.new("w", to: "x") }.message)
     assert_raises(TypeError) { Kathikon::NewJob.new("w", delay: "5").body }
   end
 
-  def test_a_lock_type_of_sidekiq_stays_a_key_and_warns_once
-    logged, keys = [], [:until_executed, :until_executed, "while_executing", :until_friday]
-    Replace.during(Kathikon, :log, ->(_, text) { logged << text }) do
-      keys.each { |key| assert_equal key, Fragile.set(unique: key).job.body["unique_key"] }
-    end
-    assert_equal %w[until_executed while_executing], logged.join.scan(/fragile: `unique: :(\w+)`/).flatten
+  def assert_rejects(pattern, &) = assert_match(pattern, assert_raises(ArgumentError, TypeError, &).message)
+
+  def test_a_lock_type_of_sidekiq_is_not_a_key
+    [:until_executed, "while_executing"].each { |key| assert_rejects(/lock type #{key}/) { Fragile.set(unique: key).job } }
+    assert_equal :until_friday, Fragile.set(unique: :until_friday).job.body["unique_key"]
   end
 
-  def test_a_hash_beside_a_built_job_is_ignored_and_warns_once
-    logged, client = [], Kathikon::Client.new("127.0.0.1:1")
-    Replace.during(Kathikon, :log, ->(_, text) { logged << text }) do
-      Kathikon::Testing.recorded do |jobs|
-        client.enqueue("fragile", { queue: "an argument" })
-        client.enqueue(Fragile.job, {}, queue: "keyword")
-        client.enqueue(Fragile.job, nil)
-        assert_empty logged
-        2.times { client.enqueue(Fragile.job, { queue: "ignored" }) }
-        assert_equal %w[default keyword eggs eggs eggs], jobs.map { |job| job.options.fetch(:queue, "default") }
-      end
+  def test_an_argument_beside_a_built_job_applies_or_raises
+    client = Kathikon::Client.new("127.0.0.1:1")
+    Kathikon::Testing.recorded do |jobs|
+      client.enqueue("fragile", { queue: "an argument" })
+      client.enqueue(Fragile.job, {}, queue: "keyword")
+      client.enqueue(Fragile.job, nil)
+      assert_rejects(/enqueue\(job, \*\*options\)/) { client.enqueue(Fragile.job, { queue: "positional" }) }
+      assert_rejects(/unknown option "qeue"; did you mean "queue"\?/) { client.enqueue(Fragile.job, qeue: "typo") }
+      assert_rejects(/another batch/) { client.batch.enqueue(Fragile.job, batch: "7" * 32) }
+      assert_equal %w[default keyword eggs], jobs.map { |job| job.options.fetch(:queue, "default") }
     end
-    assert_equal 1, logged.grep(/Hash .* built job.*enqueue\(job, \*\*options\)/).size
+  end
+
+  def test_a_schedule_or_callback_rejects_the_options_that_it_cannot_apply
+    Kathikon::Testing.recorded do |jobs|
+      assert_rejects(/did you mean "zone"/) { Kathikon.client.schedule("daily", "0 6 * * *", Fragile.job, zoen: "UTC") }
+      assert_rejects(/omit the options key and id/) { Kathikon.client.batch(then: Fragile.set(key: "once").job) }
+      assert_empty jobs.calls
+    end
+  end
+
+  def test_a_calls_form_of_an_option_replaces_the_other_form
+    defaults = Fragile.set(at: Time.at(2), expires_in: 5, group_limit: 2)
+    call = { delay: 60, expires_at: Time.at(3), group_ordered: true }
+    [defaults.set(**call).job, defaults.job.with(**call)].each { |job| assert_equal({ queue: "eggs", **call }, job.options) }
+    assert_equal [Time.at(2), 2], defaults.set(delay: nil, group_ordered: false).job.options.values_at(:at, :group_limit)
+    assert_rejects(/delay and at/) { Fragile.set(at: Time.at(2), delay: 60).job }
   end
 
   def test_groups_and_expiry_become_keys_of_the_api
@@ -59,7 +71,9 @@ class JobsTest < Minitest::Test
     assert_equal "7f2c4acf5e77819aa5e025f250779b6a", Kathikon::NewJob.new("w", key: "welcome-4711").id
     job = Kathikon::NewJob.new("w")
     assert_equal job.id, job.with(queue: "q").id
-    refute_equal job.id, job.with(key: "k").id
+    assert_equal Kathikon::NewJob.id_of("k"), job.with(queue: "q").with(key: "other").with(key: "k").id
+    assert_equal Kathikon::NewJob.id_of("k"), job.with(key: "k", id: Kathikon::NewJob.id_of("k")).id
+    assert_rejects(/id and key/) { job.with(id: "7" * 32).with(key: "k") }
   end
 
   def test_what_is_no_json_is_no_text_either
@@ -88,7 +102,7 @@ class JobsTest < Minitest::Test
     assert_match(/SystemExit/, perform { exit }.last[:reason])
   end
 
-  def test_a_returned_enumerator_is_not_run_again_and_gets_a_specific_warning
+  def test_a_returned_enumerator_is_not_run_again_and_gets_a_specific_cause
     seen = []
     verb, fields = perform { [1, 2].lazy.map { |number| seen << number }.each_slice(2) { nil } }
     assert_equal ["complete", [1, 2]], [verb, seen]
@@ -123,13 +137,14 @@ class JobsTest < Minitest::Test
     assert_equal 0, Kathikon::NewJob.new("w", delay: -2).body["schedule_in_ms"]
   end
 
-  def test_a_job_whose_result_cannot_be_stored_completes_without_it
+  def test_a_job_whose_result_cannot_be_stored_completes_with_a_marker
     circular = [].tap { |list| list << list }
     deep = 99.times.reduce([]) { |inner, _| [inner] }
-    { Time.now => /Time/, "x" * 70_000 => /the limit is 65536/, circular => /circular/, deep => /nesting/ }.each do |value, why|
+    { Time.now => /Time/, "x" * 70_000 => /70002 bytes, but the limit is 65536/, circular => /circular/, deep => /nesting/,
+      { ["secret"] => 1 } => /\Athe result is not JSON: a key of class Array is not a string\z/ }.each do |value, why|
       verb, fields = perform { value }
-      assert_equal ["complete", [:dropped]], [verb, fields.keys]
-      assert_match why, fields[:dropped]
+      assert_equal ["complete", ["kathikon_dropped_result"]], [verb, fields[:result].keys]
+      assert_match why, fields[:result]["kathikon_dropped_result"]
     end
     assert_equal "complete", perform { BasicObject.new }.first
   end
@@ -163,29 +178,36 @@ class JobsTest < Minitest::Test
   def define_task(name, **options) = self.class.const_set("Task#{self.class.constants.size}", Class.new).include(Kathikon::Task).task(name, **options)
 
   def test_a_task_needs_a_named_class_and_an_unused_name
-    assert_match(/already used by .*Fragile/, assert_raises(ArgumentError) { define_task("fragile") }.message)
+    assert_match(/task fragile: two different handlers, .*Fragile/, assert_raises(ArgumentError) { define_task("fragile") }.message)
     assert_match(/the class has no name/, assert_raises(ArgumentError) { Class.new { include Kathikon::Task }.task("new") }.message)
     assert_match(/is not a task yet/, assert_raises(ArgumentError) { Class.new { include Kathikon::Task }.job }.message)
   end
 
-  def test_an_invalid_value_that_a_release_accepted_is_logged_once
-    [[:time_limit, "5"], [:backoff, []], [:backoff, ["1"]], [:discard_on, "KeyError"], [:lease, "1m"]].each do |name, value|
-      lines = []
-      Replace.during(Kathikon, :log, ->(_, text) { lines << text }) do
-        2.times do
-          define_task("lax", name => value)
-          assert_nil Kathikon::Task.names.delete("lax").time_limit
-        end
-      end
-      assert_equal 1, lines.grep(/\Atask lax: #{name}/).size
+  def test_a_task_serves_all_its_queues_until_its_class_is_reloaded
+    queues = [%w[mail sms mail], %w[push]].map do |names|
+      self.class.const_set(:Reloaded, Class.new).include(Kathikon::Task)
+      names.each { |queue| Reloaded.task("reloaded", queue: queue) }
+      self.class.send(:remove_const, :Reloaded)
+      Kathikon::Worker.new(client: nil).queues & %w[mail sms push]
     end
+    assert_equal [%w[mail sms], %w[push]], queues
+  ensure
+    Kathikon::Task.names.delete("reloaded")
+  end
+
+  def test_an_invalid_task_option_raises
+    [[:time_limit, "5"], [:backoff, []], [:backoff, ["1"]], [:discard_on, "KeyError"], [:lease, "1m"], [:on_discard, :hook]].each do |name, value|
+      assert_rejects(/\A#{name}/) { define_task("lax", name => value) }
+    end
+    refute Kathikon::Task.names.key?("lax")
   end
 
   def test_options_are_validated_at_startup
-    assert_match(/Did you mean time_limit/, assert_raises(ArgumentError) { define_task("invalid", time_limt: 5) }.message)
+    assert_match(/did you mean "time_limit"/, assert_raises(ArgumentError) { define_task("invalid", time_limt: 5) }.message)
     refute Kathikon::Task.names.key?("invalid")
-    assert_match(/Did you mean grace/, assert_raises(ArgumentError) { Kathikon::Worker.new(grase: 2) }.message)
+    assert_match(/did you mean "grace"/, assert_raises(ArgumentError) { Kathikon::Worker.new(grase: 2) }.message)
+    assert_rejects(/on_error must be/) { Kathikon::Worker.new(on_error: :track) }
     assert_match(/around must be/, assert_raises(ArgumentError) { Kathikon::Worker.new(around: :wrap) }.message)
-    assert_match(/Did you mean then/, assert_raises(ArgumentError) { Kathikon.client.batch(than: nil) }.message)
+    assert_match(/did you mean "then"/, assert_raises(ArgumentError) { Kathikon.client.batch(than: nil) }.message)
   end
 end

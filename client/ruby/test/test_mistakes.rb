@@ -61,11 +61,19 @@ class MistakesTest < Minitest::Test
       assert_error(NoMethodError, /\Aafter: /) { client.enqueue("mail", {}, after: [7]) }
       assert_error(NoMethodError, /\Ajobs: /) { client.enqueue_many(7) }
       assert_error(TypeError, /\Aspool: /) { Kathikon::Client.new(spool: 5) }
-      assert_error(ArgumentError, /wait\. Did you mean delay\?\z/) { client.enqueue("mail", {}, wait: 5) }
+      assert_error(ArgumentError, /"wait"; did you mean "delay"\?/) { client.enqueue("mail", {}, wait: 5) }
       assert_error(ArgumentError, /time_limit/) { client.enqueue("mail", {}, timeout: 5) }
       %i[rate rate_limit].each { |name| assert_error(ArgumentError, /queue setting/) { client.enqueue("mail", {}, name => 5) } }
       assert_match(/use the option key/, Kathikon.const_get(:Validation).problem("id" => "order7").to_s)
     end
+  end
+
+  def test_only_reading_a_dropped_result_fails
+    member = Kathikon::Outcome.new("7", "export", "completed", Kathikon::Results.dropped("too large"), nil)
+    assert_error(Kathikon::ResultDropped, /\Ajob 7 has completed, but its result was dropped: too large\z/) { member.result }
+    assert_output(/too large/) { pp(member, member.to_h, member.to_s, member == member.dup) }
+    member.result = { "kathikon_dropped_result" => "a value", "rows" => 1 }
+    assert_equal 1, member.result["rows"]
   end
 
   def test_progress_becomes_a_whole_percentage

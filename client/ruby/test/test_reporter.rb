@@ -46,6 +46,16 @@ class ReporterTest < Minitest::Test
     assert_equal ["1/complete", "3 complete"], requests_for([["complete", {}]] * 3) { |id| id == "1" ? { "status" => 400 } : { "state" => "gone" } }
   end
 
+  def test_a_rejected_result_becomes_the_marker_and_a_rejected_marker_is_omitted
+    sent, transport = [], Object.new
+    transport.define_singleton_method(:call) do |_, _, body, **|
+      sent << body.except(:token)
+      raise Kathikon.error_for(413, {}) if body.key?(:result)
+    end
+    Kathikon::Reporter.new(transport, Kathikon::Warnings.new).report("1", "2", "complete", { result: 7 })
+    assert_equal [{ result: 7 }, { result: { "kathikon_dropped_result" => "the cluster rejected the result with status 413" } }, {}], sent
+  end
+
   def test_an_unanswered_request_is_repeated_and_a_rejected_request_is_split
     errors = [Kathikon::OutcomeUnknown, Kathikon::Invalid]
     assert_equal ["0/complete", "1/complete", "2 complete", "2 complete"], requests_for([["complete", {}]] * 2) { raise errors.shift }

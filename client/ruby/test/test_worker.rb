@@ -164,10 +164,25 @@ class WorkerTest < Minitest::Test
     one.cancel
     assert_match(/was cancelled/, assert_raises(Kathikon::JobFailed) { one.result }.message)
     client.retry(one.id)
-    assert_raises(Kathikon::NotYet) { one.result(timeout: 0) }
+    %i[result wait].each { |call| assert_raises(Kathikon::NotYet) { one.public_send(call, timeout: 0) } }
     one.cancel
     2.times { client.delete(one.id) }
     assert_raises(Kathikon::NotFound) { client.get(one.id) }
+  end
+
+  def test_many_waits_share_connections_and_do_not_starve
+    sockets = -> { ObjectSpace.each_object(Socket).count { |socket| !socket.closed? } }
+    endless, last, before = client.enqueue(job), client.enqueue(job), sockets.call
+    waits = Array.new(200) { Thread.new { assert_raises(Kathikon::JobFailed) { endless.wait } } }
+    until_it { waits.all?(&:stop?) && Kathikon::Waits::LONG_POLLS.all?(&:locked?) }
+    late = Thread.new { assert_raises(Kathikon::JobFailed) { last.wait } }
+    until_it { late.stop? }
+    last.cancel
+    late.join
+    assert_operator sockets.call - before, :<, 80
+    endless.cancel
+    waits.each(&:join)
+    assert Kathikon::Waits::LONG_POLLS.none?(&:locked?)
   end
 
   def test_a_fork_goes_on_with_its_parents_client
@@ -322,7 +337,8 @@ class WorkerTest < Minitest::Test
       { "thread" => /Thread.exit/, "process" => /SystemExit/ }.each do |how, reason|
         assert_match reason, assert_raises(Kathikon::JobFailed) { Tasks::Exit.set(max_attempts: 1).enqueue(how: how).result }.message
       end
-      assert_equal ["luck", nil], [Tasks::Flaky.enqueue.result, Tasks::Clock.enqueue.result]
+      assert_equal ["luck", nil], [Tasks::Flaky.enqueue.result, (clock = Tasks::Clock.enqueue).wait]
+      assert_raises(Kathikon::ResultDropped) { clock.result }
     end
     [/1 of 1 .* and was discarded/, /1 of 20 .* and may be retried/, /result was dropped: .*Time/].each { |text| assert_match text, said.string }
   ensure

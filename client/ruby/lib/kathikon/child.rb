@@ -31,6 +31,7 @@ module Kathikon
       @pipe.send("begin", 0)
       while (message = listen)
         return message[:end] if message.key?(:end)
+        next @attempt.note_unsavable_step if message[:unsavable]
         message[:ready] ? @ready = true : @attempt.progress(*message[:progress])
       end
     rescue SystemCallError
@@ -108,6 +109,7 @@ module Kathikon
       Process.setsid
       pipe.recv(MESSAGE_MAX).to_s.empty? && exit!(0)
       @attempt.on_progress = ->(latest_progress) { pipe.send(JSON.generate(progress: latest_progress), 0) }
+      @attempt.on_unsavable_step = -> { pipe.send(JSON.generate(unsavable: true), 0) }
       @attempt.shutdown_probe = -> { pipe.wait_readable(0) }
       [STDOUT, STDERR].each { |stream| stream.sync = true unless stream.closed? } # the worker kills this process without warning
       @handling = true
@@ -126,7 +128,7 @@ module Kathikon
       reason = stop_reasons.recv_nonblock(MESSAGE_MAX, exception: false)
       return unless @handling && reason.is_a?(String) && !reason.empty?
       @attempt.stop(reason.force_encoding("UTF-8"))
-      Thread.main.raise(Stopped, reason) # unlike Kernel#raise, this respects Thread.handle_interrupt
+      Thread.main.raise(@attempt.receive_stop) # unlike Kernel#raise, this respects Thread.handle_interrupt
     end
   end
 end

@@ -29,6 +29,7 @@ module Kathikon
   class Conflict < Error; end # the current state forbids the call; see `type`
   class NotYet < Error; end # the job or batch did not finish within the timeout
   class JobFailed < Error; end # the job was discarded or cancelled
+  class ResultDropped < Error; end # the job has completed, but its result was too large or not JSON
   # Some results are missing because their jobs were removed or the user may not inspect their
   # queues.
   class ResultsGone < Error; end

@@ -27,7 +27,7 @@ module Kathikon
     # with that prefix are deleted. An omitted queue setting is unchanged, and nil restores the default.
     def declare(prefix = nil, schedules: nil, queues: {}, dry_run: false)
       body = { prefix: prefix, dry: dry_run, queues: queues.transform_values { |settings| queue_body(settings) },
-               schedules: schedules&.transform_values { |schedule| { **schedule, job: NewJob.template(schedule.fetch(:job), self) } } }
+               schedules: schedules&.transform_values { |schedule| schedule_body(**schedule) } }
       request("POST", "/v1/declare", body).fetch("changes", []).map { |one| Change.new(*one.values_at("action", "kind", "name")) }
     end
 
@@ -82,6 +82,11 @@ module Kathikon
     private
 
     def named_path(kind, name, *verb) = name.to_s.empty? ? raise(ArgumentError, "name: must not be empty") : path(kind, name, *verb)
+
+    def schedule_body(**options)
+      Settings.check_options(options, %i[cron job zone missed skip_overlap dry], "schedule")
+      { **options, job: NewJob.template(options.fetch(:job), self) }
+    end
 
     def queue_body(settings)
       Settings.check_options(settings, QUEUE_SETTINGS.keys, "queue")

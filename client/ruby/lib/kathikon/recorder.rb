@@ -9,14 +9,17 @@ module Kathikon
     # A job that has raised Snooze is "scheduled".
     # Like a real job, it keeps its checkpoint between calls of `perform` until it completes.
     class RecordedJob < Attempt
-      attr_reader :options, :state, :result, :error
+      attr_reader :options, :state, :error
 
       def initialize(body, options, recorded)
         super({ "queue" => "default", "max_attempts" => 1, "tags" => [], **JSON.parse(Kathikon.to_json(body)), "attempt" => 1 }, recorded)
         @options, @state, @store = options, "available", Checkpoint::MemoryStore.new
       end
 
-      # Runs the job's handler and returns its result. The handler's exception propagates.
+      # Returns the handler's result. Raises ResultDropped if a worker could not store that result.
+      def result = Results.read(id, @result)
+
+      # Runs the job's handler and returns its result, or nil for a dropped result. The handler's exception propagates.
       #
       # With `twice`, a job that succeeds runs again, as if its worker had died before it reported the
       # result. Attempt 2 has the same id and checkpoint. Use it to test that a handler is idempotent.
@@ -27,9 +30,12 @@ module Kathikon
         @state, @error = "completed", nil
         @store.write(nil)
         @result = ending.last[:result]
+        result unless Results.dropped?(@result)
       rescue Snooze
         @state = "scheduled"
-        raise
+        raise unless snooze_undid_save?
+        @state, @error = "discarded", Endings::ENDLESS_SNOOZE
+        raise Discard, @error
       rescue StandardError => e
         @state, @error = "discarded", Endings.reason_of(e)
         Task.find(self)&.discarded(self, e, &:call)
@@ -39,7 +45,7 @@ module Kathikon
       end
 
       # Returns the job as the HTTP API lists it.
-      def row = { "id" => id, "worker" => worker, "state" => state, "result" => result, "errors" => [error && { "reason" => error }].compact }
+      def row = { "id" => id, "worker" => worker, "state" => state, "result" => @result, "errors" => [error && { "reason" => error }].compact }
 
       # Returns the job's record, which lists no earlier attempts. Internal to the Active Job adapter.
       def record = {}
@@ -49,7 +55,7 @@ module Kathikon
       def run_handler
         task = Task.find(self) or raise Unknown, "unknown task #{worker.inspect}; load the file that defines it"
         begin_call
-        run { Endings.of_result(task.do(self)).then { |own| execution&.conclude || own } }
+        run { Endings.of_result(task.do(self)).tap { end_call }.then { |own| execution&.conclude || own } }
       end
 
       # Runs the first of two attempts. The second does not see what the handler changed in its arguments.

@@ -3,9 +3,13 @@
 require_relative "errors"
 
 module Kathikon
-  # The outcome of one job. `result` is the handler's return value. `error` is the last failure
-  # reason, or nil if the job completed.
-  Outcome = Struct.new(:id, :worker, :state, :result, :error)
+  # The outcome of one job. `error` is the last failure reason, or nil if the job completed.
+  Outcome = Struct.new(:id, :worker, :state, :result, :error) do
+    remove_method :result
+
+    # Returns the handler's return value. Raises ResultDropped if the worker could not store that value.
+    def result = Results.read(id, self[:result])
+  end
 
   # Returns a job's `args`, `result` or `meta` from a response, as parsed JSON, a text String, a
   # binary String or nil.
@@ -24,11 +28,22 @@ module Kathikon
     PAGE = 1000 # jobs per page; a node returns fewer if the results are large
 
     CONTINUED_AS = "kathikon_continued_as" # the key in the result of an Active Job that continues as a new job
+    DROPPED = "kathikon_dropped_result" # the only key of the marker that replaces a dropped result
 
     attr_reader :counts, :gone
 
     # Returns the id of the job that continues `job`, or nil.
     def self.successor(job) = (job["result"][CONTINUED_AS] if job["result"].is_a?(Hash))
+
+    # Returns the marker for a dropped result. Internal to the package.
+    def self.dropped(cause) = { DROPPED => cause[0, 200] }
+    def self.dropped?(result) = result.is_a?(Hash) && result.size == 1 && result[DROPPED].is_a?(String)
+
+    # Returns a job's stored result, or raises ResultDropped for the marker. Internal to the package.
+    def self.read(id, result)
+      return result unless dropped?(result)
+      raise ResultDropped, "job #{id} has completed, but its result was dropped: #{result[DROPPED]}"
+    end
 
     # The block returns the page for a cursor. The first page has a nil cursor.
     def initialize(partial, &pages)

@@ -16,10 +16,10 @@ module Kathikon
     SECONDS_MAX = 315_360_000 # the cluster's limit on a delay, which is 10 years
     UNITS = { "ms" => 0.001, "s" => 1.0, "sec" => 1.0, "m" => 60.0, "min" => 60.0, "h" => 3600.0, "d" => 86_400.0, "w" => 604_800.0 }.freeze
     # Advice for the job and task options of other job queues.
-    FOREIGN_OPTIONS = { wait: "Did you mean delay?", wait_until: "Did you mean at?",
-                        timeout: "To limit a job's run time, pass time_limit to `task`." }.freeze
+    FOREIGN_NAMES = { wait: :delay, wait_until: :at }.freeze
+    LIMIT_ADVICE = "To limit a job's run time, pass time_limit to `task`."
     RATE_ADVICE = "A rate limit is a queue setting, as in `kathikon queues set mail --rate 100/1m`."
-    private_constant :RATE_ADVICE
+    private_constant :FOREIGN_NAMES, :LIMIT_ADVICE, :RATE_ADVICE
 
     # `named` is true if the URL came from an argument instead of the environment.
     attr_reader :nodes, :timeout, :tls, :secret, :named, :spool, :cluster
@@ -64,13 +64,19 @@ module Kathikon
 
     # Raises ArgumentError if `options` has a key that is not among the `known` ones.
     def self.check_options(options, known, owner, advice = nil)
-      unknown = options.keys - known
-      return if unknown.empty?
-      advice ||= "The options are #{known.join(", ")}"
-      nearest = DidYouMean::SpellChecker.new(dictionary: known).correct(unknown.first).first if defined?(DidYouMean::SpellChecker)
-      foreign = FOREIGN_OPTIONS[unknown.first] if %w[job task].include?(owner)
-      foreign = RATE_ADVICE if %i[rate rate_limit].include?(unknown.first) && known.include?(:group_rate)
-      raise ArgumentError, "unknown #{owner} option: #{unknown.join(", ")}. #{foreign || "#{"Did you mean #{nearest}? " if nearest}#{advice}"}"
+      return if (unknown = options.keys - known).empty?
+      name = unknown.first
+      nearest = FOREIGN_NAMES[name] if known.include?(:delay)
+      nearest ||= DidYouMean::SpellChecker.new(dictionary: known).correct(name).first if defined?(DidYouMean::SpellChecker)
+      advice = LIMIT_ADVICE if name == :timeout && known.include?(:delay)
+      advice = RATE_ADVICE if %i[rate rate_limit].include?(name) && known.include?(:group_rate)
+      raise ArgumentError, %(unknown option "#{name}"#{nearest ? %(; did you mean "#{nearest}"?) : "."} ) +
+                           (advice || "The #{owner} options are #{known.join(", ")}")
+    end
+
+    # Raises ArgumentError unless the option is nil or can be called.
+    def self.check_hook(hook, name)
+      raise ArgumentError, "#{name} must be a lambda or respond to call, not #{hook.inspect}" unless hook.nil? || hook.respond_to?(:call)
     end
 
     private

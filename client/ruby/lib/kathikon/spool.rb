@@ -28,11 +28,11 @@ module Kathikon
       end
     end
 
-    # Raises Invalid unless `directory` is a writable directory.
-    def initialize(directory)
+    # Raises Invalid unless `directory` is a writable directory. `setting` is internal.
+    def initialize(directory, setting = "spool")
       @directory = File.expand_path(directory)
       return if File.directory?(@directory) && File.writable?(@directory) && File.executable?(@directory)
-      raise Invalid.new("spool: #{directory} is not a writable directory; kathikon relay --spool creates it", field: "spool")
+      raise Invalid.new("#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it", field: "spool")
     rescue TypeError => e
       raise TypeError, "spool: #{e.message}"
     end

@@ -1,7 +1,5 @@
 # frozen_string_literal: true
 
-require_relative "errors"
-
 module Kathikon
   # Rate-limits repeated warnings.
   class Warnings
@@ -10,20 +8,12 @@ module Kathikon
 
     @logged = {}
 
-    # Logs a warning about an option that a release has accepted, unless this process has logged it
-    # before. Returns nil.
+    # Logs a warning unless this process has logged it before. Returns nil.
     def self.once(text)
       return if @logged.key?(text) || @logged.size >= ONCE_MAX
       @logged[text] = true
       Kathikon.log(:warn, text)
       nil
-    end
-
-    # Returns the block's value. If the block rejects an option, logs that once and returns nil.
-    def self.if_invalid(where)
-      yield
-    rescue ArgumentError, TypeError, NoMethodError, Invalid => e
-      once("#{where}: #{e.message}")
     end
 
     def initialize
