@@ -22,9 +22,10 @@ export const is_held = (queue) => site.queues.some(({name, paused}) => name === 
 // Shows why a job or a queue's oldest job waits. Omits the causes that the job's state already explains.
 export function cause_box({cause, message, job, until_at_ms}) {
   if (!cause || ["scheduled", "backoff"].includes(cause)) return null;
-  const kind = ["no_worker", "unknown_task", "disk_full", "crashes"].includes(cause) ? "warning" : "info";
+  const kind = ["no_worker", "unknown_task", "disk_full", "crashes", "lost_worker"].includes(cause) ? "warning" : "info";
   return el("div", {key: "cause", class: "problem " + kind}, sign(kind),
-    el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`),
+    el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`,
+      cause === "lost_worker" && until_at_ms > now() && ` The lease expires in ${until(until_at_ms)}.`),
     job && cause !== "dependency" && to("View that job", ["jobs", job], null, "button"));
 }
 
@@ -216,7 +217,7 @@ export default {
   async load(at, signal) {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
     if (job.state === "executing" && may("monitor", "*")) job.by = await find_worker(job.session, signal);
-    job.waiting = ENDED.includes(job.state) || job.state === "executing" ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
+    job.waiting = ENDED.includes(job.state) ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
     if (job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = await visibility_ms(job, signal);
     if (job.started_at_ms && job.state !== "completed" && !job.contents_hidden) {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));

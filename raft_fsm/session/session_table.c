@@ -42,6 +42,7 @@ uint32_t session_table_add(struct session_table *table, const struct session *se
     uint32_t slot = pages_take_slot(&table->records);
     struct session *record = pages_edit(&table->records, slot);
     *record = *session;
+    table->expired_count += session->expired;
 
     chunks_ensure(&table->side, slot);
     struct session_side *side = session_side_at(table, slot);
@@ -58,6 +59,7 @@ void session_table_remove(struct session_table *table, uint32_t slot)
     KTH_ASSERT(side->job_count == 0);
     KTH_ASSERT(side->timer_place == 0);
     if (side->is_pooled) timer_heap_remove(&table->idle_pooled, slot);
+    table->expired_count -= session_at(table, slot)->expired;
     slot_list_remove(&table->by_number, session_number_links(table), slot);
     hash_index_remove(&table->by_id, key_hash_id(&session_at(table, slot)->id), slot);
     pages_free_slot(&table->records, slot);

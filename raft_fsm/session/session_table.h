@@ -36,7 +36,9 @@ struct session {
     /* The following fields exist since feature level 2. */
     uint8_t renewed; /* 1 if the session renews automatically while it holds jobs. */
     uint8_t wish;    /* The operator's control request (enum session_wish). */
-    uint8_t later[6];
+    /* Since feature level 10: 1 if the session has expired, and stays open only for its leases. */
+    uint8_t expired;
+    uint8_t later[5];
     uint64_t process; /* Since feature level 6: the random id of the worker process, or 0. */
 };
 
@@ -63,6 +65,7 @@ struct session_table {
     struct chunks side;                         /* struct session_side */
     struct timer_heap idle_pooled;              /* The pooled sessions without jobs, by deadline. */
     struct hash_index by_process[SUSPECT_SETS]; /* The sessions that hold such suspects. */
+    uint32_t expired_count;
 };
 
 /* A session's contribution to the state size. */
@@ -89,6 +92,12 @@ static inline const struct session *session_at(const struct session_table *table
 static inline struct session_side *session_side_at(const struct session_table *table, uint32_t slot)
 {
     return chunks_at(&table->side, slot);
+}
+
+/* Returns the number of sessions that have not expired. */
+static inline uint32_t session_table_live_count(const struct session_table *table)
+{
+    return table->records.used - table->expired_count;
 }
 
 static inline struct slot_links session_number_links(const struct session_table *table)

@@ -30,18 +30,30 @@ static struct session *session_change_begin(struct fsm *fsm, uint32_t slot)
     return session;
 }
 
-void transition_session_touch(struct fsm *fsm, uint32_t slot)
+static void restart_timer(struct fsm *fsm, uint32_t slot, uint8_t expired)
 {
     const struct session *now = session_at(&fsm->sessions, slot);
     uint64_t deadline = fsm->core.lease_ms + now->ttl_ms;
-    if (now->deadline_ms == deadline) return;
+    if (now->deadline_ms == deadline && now->expired == expired) return;
     struct session *session = session_change_begin(fsm, slot);
+    fsm->sessions.expired_count = fsm->sessions.expired_count - session->expired + expired;
+    session->expired = expired;
     session->deadline_ms = deadline;
     timer_heap_move(&fsm->lifetimes, slot, deadline);
     if (session_side_at(&fsm->sessions, slot)->idle_place != 0) {
         timer_heap_move(&fsm->sessions.idle_pooled, slot, deadline);
     }
     fsm->hash_sum += session_hash(session);
+}
+
+void transition_session_touch(struct fsm *fsm, uint32_t slot)
+{
+    restart_timer(fsm, slot, 0);
+}
+
+void transition_session_expire(struct fsm *fsm, uint32_t slot)
+{
+    restart_timer(fsm, slot, 1);
 }
 
 void transition_session_claimed(struct fsm *fsm, uint32_t slot, uint64_t claim_no)

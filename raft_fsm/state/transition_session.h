@@ -11,8 +11,11 @@ bool session_is_pooled(const struct session *session);
 /* Adds a session and returns its slot. The session's number must already be set. */
 uint32_t transition_session_add(struct fsm *fsm, const struct session *session);
 
-/* Renews the session, so that it expires one time-to-live from now. */
+/* Renews the session, even an expired one, so that it expires one time-to-live from now. */
 void transition_session_touch(struct fsm *fsm, uint32_t slot);
+
+/* Marks a session that holds leases as expired. It becomes due again after one time-to-live. */
+void transition_session_expire(struct fsm *fsm, uint32_t slot);
 
 /* Records that the session's claim @claim_no received jobs. */
 void transition_session_claimed(struct fsm *fsm, uint32_t slot, uint64_t claim_no);

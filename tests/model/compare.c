@@ -482,6 +482,11 @@ static bool same_session_row(const struct model *model, const struct model_sessi
     return same;
 }
 
+static bool is_listed(const struct model_session *session)
+{
+    return session->open && !session->expired;
+}
+
 /* All sessions, in the order of their numbers, two a page. */
 static bool same_sessions(const struct fsm *fsm, const struct model *model, struct buffer *query,
                           struct buffer *answer)
@@ -498,7 +503,7 @@ static bool same_sessions(const struct fsm *fsm, const struct model *model, stru
         same = ask(fsm, query, answer, &body) == KTH_OK;
         uint16_t rows = read_u16(&body);
         for (; rows > 0 && same; rows--, at++) {
-            while (at < model->session_count && !model->sessions[at].open) {
+            while (at < model->session_count && !is_listed(&model->sessions[at])) {
                 at++;
             }
             same = at < model->session_count && session_row_next(&body, &row) &&
@@ -510,7 +515,7 @@ static bool same_sessions(const struct fsm *fsm, const struct model *model, stru
         buffer_put(&cursor, next.data, next.size);
     } while (same && cursor.size > 0);
     for (; at < model->session_count; at++) {
-        same = same && !model->sessions[at].open;
+        same = same && !is_listed(&model->sessions[at]);
     }
     buffer_release(&cursor);
     if (!same) SAY("the page of sessions differs");

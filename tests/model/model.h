@@ -91,6 +91,7 @@ struct model_session {
     struct session_row row;
     uint64_t deadline_ms; /* on the lease clock */
     bool renewed;         /* while it holds jobs, its time begins anew */
+    bool expired;         /* open only for its leases */
     uint64_t *given;      /* every claim number that gave jobs */
     unsigned given_count;
     uint64_t process;

@@ -162,7 +162,8 @@ static uint32_t lose_session(struct model *model, struct model_session *session)
 {
     uint32_t work = 1;
     struct model_job *job;
-    if (session->renewed && model_leases(model, session->row.number) > 0) {
+    if ((session->renewed || model->level >= 10) && model_leases(model, session->row.number) > 0) {
+        session->expired = !session->renewed;
         session->deadline_ms = model->lease_ms + session->row.ttl_ms;
         return work;
     }

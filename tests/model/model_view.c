@@ -111,7 +111,7 @@ void model_stats(const struct model *model, struct stats_result *stats_out)
         }
     }
     for (unsigned i = 0; i < model->session_count; i++) {
-        stats_out->sessions += model->sessions[i].open;
+        stats_out->sessions += model->sessions[i].open && !model->sessions[i].expired;
     }
     for (unsigned i = 0; i < model->queue_count; i++) {
         stats_out->queues += model->queues[i].name.size > 0;

@@ -14,7 +14,7 @@ static void fetch(struct kth_client *client, const struct kth_job *job,
                   void (*show)(const struct cause_row *row, const char *message))
 {
     struct call call;
-    if (job->state == KTH_JOB_EXECUTING || job->state >= KTH_JOB_COMPLETED) return;
+    if (job->state >= KTH_JOB_COMPLETED) return;
     client_query(client, &call);
     command_encode_query_cause(&call.command, &(struct query_cause){.id = job->id});
     if (client_request(client, &call) == KTH_OK) {

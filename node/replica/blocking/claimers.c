@@ -207,7 +207,7 @@ uint32_t claimers_respond(const struct claimers *claimers, const struct fsm *fsm
     buffer_put_u16(result, 0);
     for (; slot < claimers->count && count < page->limit && slot - first < KTH_PAGE_MAX; slot++) {
         const struct claimer *row = &claimers->rows[slot];
-        if (!fsm_has_session(fsm, &row->session)) continue;
+        if (!fsm_has_live_session(fsm, &row->session)) continue;
         const struct claimer_row out = {
             .session = row->session, .idle_ms = idle_ms(row, now_ms), .queue = queue_of(row)};
         claimer_row_encode(result, &out);

@@ -27,7 +27,7 @@ enum session_end_rule {
     SESSION_END_UNCHANGED = 0,
     /* Keep the session open while it holds jobs. Each job's lease can still expire. */
     SESSION_END_RENEWED = 1,
-    SESSION_END_LOST = 2, /* End the session and fail its jobs. */
+    SESSION_END_LOST = 2, /* Let the session expire. */
 };
 
 /* COMMAND_SESSION_WISH sets the control request of a session. The result is the session's control

@@ -31,7 +31,7 @@ static bool holds_job(const struct fsm *fsm, uint32_t session, const struct fsm_
 
 static bool is_retiring(const struct session *session)
 {
-    return session->wish != 0 && !session_is_pooled(session);
+    return session->expired != 0 || (session->wish != 0 && !session_is_pooled(session));
 }
 
 static void add_claim(struct worker_survey *survey, const struct fsm *fsm, uint32_t session,
@@ -81,7 +81,9 @@ struct queue_workers worker_survey_find(struct worker_survey *survey, const stru
                                         uint32_t queue)
 {
     const struct fsm_claims *claims = fsm->claims;
-    if (fsm->sessions.records.used == 0) return (struct queue_workers){.supply = SUPPLY_NONE};
+    if (session_table_live_count(&fsm->sessions) == 0) {
+        return (struct queue_workers){.supply = SUPPLY_NONE};
+    }
     if (claims == NULL) return (struct queue_workers){.supply = SUPPLY_POSSIBLE};
     if (claims->has_waiter(claims->context, queue_name(&fsm->queues, queue))) {
         return (struct queue_workers){.supply = SUPPLY_FREE};

@@ -1,7 +1,7 @@
 /* worker_survey.h - Works out from the leader's record of claims whether a queue has workers.
  *
- * A worker serves a queue if it has claimed from that queue, has not been asked to quiet or stop, and
- * either holds a job or has claimed recently. Owner thread only. */
+ * A worker serves a queue if it has claimed from that queue, has not been asked to quiet or stop, has
+ * not expired, and either holds a job or has claimed recently. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_CAUSE_WORKER_SURVEY_H
 #define KTH_RAFT_FSM_VIEW_CAUSE_WORKER_SURVEY_H
 

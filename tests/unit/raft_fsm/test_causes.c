@@ -207,6 +207,31 @@ TEST(a_dependency_is_named_only_to_those_who_may_inspect_it)
     assert_int_equal(blocker(row), 0);
 }
 
+TEST(an_expired_session_is_no_worker_and_its_job_says_when_it_returns)
+{
+    struct claimed claimed;
+    struct job_spec spec = fx_spec(1);
+    spec.lease_ms = 600000;
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FEATURE_SESSION_LEASES});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    ENQUEUE(2, 2, 0);
+    (void)fx_open_ttl(fx, POOL, 60000);
+    claim.session = fx_id(POOL);
+    assert_int_equal(fx_claim(fx, POOL, 1, 1, &claimed), KTH_OK);
+    assert_int_equal(why(1).cause, CAUSE_NONE);
+    assert_int_equal(why(2).cause, CAUSE_BUSY_WORKERS);
+    fx_pass(fx, 60000);
+    assert_int_equal(fx_tick(fx), 1);
+    assert_false(fsm_has_live_session(fx->fsm, &claim.session));
+    assert_int_equal(why(1).cause, CAUSE_LOST_WORKER);
+    assert_int_equal(why(1).until_ms, fx->wall_ms + 540000);
+    assert_int_equal(why(2).cause, CAUSE_NO_WORKER);
+    assert_int_equal(fx_heartbeat(fx, POOL), KTH_OK);
+    assert_int_equal(why(1).cause, CAUSE_NONE);
+    assert_int_equal(why(2).cause, CAUSE_BUSY_WORKERS);
+}
+
 TEST(the_rules_of_a_queue_come_before_busy_workers)
 {
     ENQUEUE(1, 2, .expires_in_ms = 1000);
