@@ -18,6 +18,7 @@ enum cli_exit {
     CLI_CANCELLED = 6,   /* `wait`: the job was cancelled. */
     CLI_DISCARDED = 7,   /* `wait`: the job failed permanently. */
     CLI_BROKEN = 8,      /* `chaos`: a job was lost or completed twice. */
+    CLI_DROPPED = 9,     /* `wait`, `before`: a job completed, but its result was dropped. */
 };
 
 enum cli_color { CLI_COLOR_AUTO, CLI_COLOR_ALWAYS, CLI_COLOR_NEVER };

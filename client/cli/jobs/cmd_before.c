@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/jobs/job_result.h"
 #include "client/cli/output.h"
 
 #define PAGE 1000u
@@ -10,6 +11,7 @@
  * job's result. */
 static struct kth_bytes outcome_of(const struct kth_job *job)
 {
+    if (kth_job_result_dropped(job)) return (struct kth_bytes){"", 0};
     if (job->error_count == 0 || job->state == KTH_JOB_COMPLETED) return job->result;
     return job->errors[job->error_count - 1].reason;
 }
@@ -38,7 +40,7 @@ static bool print_json(const struct kth_job_list *jobs)
         output_id("id", &job->id);
         output_bytes("worker", &job->worker);
         output_text("state", kth_job_state_text(job->state));
-        output_bytes("result", &job->result);
+        if (!kth_job_result_dropped(job)) output_bytes("result", &job->result);
         if (job->error_count > 0) {
             output_bytes("error", &job->errors[job->error_count - 1].reason);
         }
@@ -48,7 +50,7 @@ static bool print_json(const struct kth_job_list *jobs)
 }
 
 /* Fetches and prints the next page. Returns false after the last page. On an error, stores the exit
- * code in *@code and returns false. */
+ * code in *@code, and returns false unless the error is a dropped result. */
 static bool print_page(struct cli *cli, const struct kth_id *id, struct kth_before **page,
                        int *code)
 {
@@ -67,6 +69,9 @@ static bool print_page(struct cli *cli, const struct kth_id *id, struct kth_befo
         *code = CLI_REFUSED;
         return false;
     }
+    for (size_t i = 0; i < before->jobs->count; i++) {
+        if (job_result_report_dropped(&before->jobs->jobs[i])) *code = CLI_DROPPED;
+    }
     return before->jobs->cursor != NULL;
 }
 
@@ -82,7 +87,7 @@ static int before_run(struct cli *cli)
         cli_message("nothing to show: the job has no dependencies, or it is the callback job of a "
                     "batch that was deleted");
     }
-    if (code == CLI_OK && page->gone > 0) {
+    if ((code == CLI_OK || code == CLI_DROPPED) && page->gone > 0) {
         cli_message("%llu jobs are missing from this list: they were deleted, or you lack "
                     "permission to inspect them",
                     (unsigned long long)page->gone);
@@ -98,5 +103,5 @@ const struct cli_command command_before = {
     "For a batch's callback job, the command lists the jobs in that batch. For any other job, it\n"
     "lists the job's dependencies. Each line has the id, state, task name, and result or last\n"
     "error. With --json, each line is an object. If some of those jobs were deleted, or you lack\n"
-    "permission to inspect them, the exit code is 3.\n",
+    "permission to inspect them, the exit code is 3. If a result was dropped, it is 9.\n",
     NULL, before_run};

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/jobs/job_result.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
 
@@ -16,19 +17,20 @@ static bool has_several_ids;
 
 static int job_write(const struct cli *cli, const struct kth_job *job)
 {
-    int code = CLI_OK;
+    bool wants_result = !cli_given(cli, "no-result");
+    bool is_dropped = wants_result && job_result_report_dropped(job);
+    const struct kth_bytes result = is_dropped ? (struct kth_bytes){"", 0} : job->result;
     if (cli->json) {
         output_open();
         output_id("id", &job->id);
         output_text("state", kth_job_state_text(job->state));
-        output_bytes("result", &job->result);
-        if (!output_close()) code = CLI_REFUSED;
-    } else if (!terminal_write(job->result)) {
-        code = CLI_REFUSED;
-    } else if (has_several_ids && strip_final_newline(job->result).size == job->result.size) {
-        (void)putchar('\n');
+        if (wants_result && !is_dropped) output_bytes("result", &result);
+        if (!output_close()) return CLI_REFUSED;
+    } else if (wants_result) {
+        if (!terminal_write(result)) return CLI_REFUSED;
+        if (has_several_ids && strip_final_newline(result).size == result.size) (void)putchar('\n');
     }
-    if (code != CLI_OK) return code;
+    if (is_dropped) return CLI_DROPPED;
     if (job->state == KTH_JOB_CANCELLED) return CLI_CANCELLED;
     return job->state == KTH_JOB_DISCARDED ? CLI_DISCARDED : CLI_OK;
 }
@@ -55,13 +57,18 @@ static int wait_run(struct cli *cli)
     return cli_for_each_id(cli, wait_one);
 }
 
+static const struct cli_flag wait_flags[] = {
+    WAITING_FLAG,
+    {"no-result", .help = "only wait, and succeed even if the result was dropped"},
+    CLI_FLAGS_END};
+
 const struct cli_command command_wait = {
     "wait", "ID...",
     "wait for a job to finish and print its result\n"
-    "The exit code is 0 if the job completed, 6 if it was cancelled, 7 if it was discarded, and\n"
-    "4 on timeout. With several ids, --for applies to each job, each result ends with a newline,\n"
-    "and the first job that did not complete decides the exit code.\n",
-    waiting_flags, wait_run};
+    "The exit code is 0 if the job completed, 6 if it was cancelled, 7 if it was discarded, 9 if\n"
+    "it completed but its result was dropped, and 4 on timeout. With several ids, --for applies\n"
+    "to each job, each result ends with a newline, and the first failure decides the exit code.\n",
+    wait_flags, wait_run};
 
 /* ---- events ---- */
 

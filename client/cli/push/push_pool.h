@@ -6,8 +6,8 @@
 #include "client/lib/worker/worker_internal.h"
 
 struct push_pool {
-    atomic_bool is_taken[WORKER_CONCURRENCY_MAX];
-    struct push_http connections[WORKER_CONCURRENCY_MAX];
+    atomic_bool is_taken[WORKER_TASKS_MAX];
+    struct push_http connections[WORKER_TASKS_MAX];
 };
 
 /* Initializes a zeroed @pool. */

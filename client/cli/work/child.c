@@ -179,13 +179,10 @@ static void keep_errors(struct child *child, const char *bytes, size_t size)
 
 static void keep_result(struct child *child, const char *bytes, size_t size)
 {
-    size_t room = CHILD_RESULT_MAX - child->result_size;
-    if (size > room) {
-        child->result_cut = true;
-        size = room;
+    if (child->output_size + size <= sizeof child->result) {
+        memcpy(child->result + child->output_size, bytes, size);
     }
-    memcpy(child->result + child->result_size, bytes, size);
-    child->result_size += size;
+    child->output_size += size;
 }
 
 /* Reads up to @most bytes from the command's stdout or stderr. Returns the number of bytes read. */
@@ -263,6 +260,21 @@ bool child_serve(struct child *child, uint64_t lease_until_ms, int ms)
     if (polled[3].revents == 0) return false;
     read_exit_status(child);
     return true;
+}
+
+bool child_notices_sigterm(const struct child *child)
+{
+    static const char key[] = "SigIgn:";
+    char line[128];
+    unsigned long long ignored = 0;
+    (void)snprintf(line, sizeof line, "/proc/%ld/status", (long)child->pid);
+    FILE *status = fopen(line, "re");
+    if (status == NULL) return false;
+    while (fgets(line, sizeof line, status) != NULL) {
+        if (strncmp(line, key, strlen(key)) == 0) ignored = strtoull(line + strlen(key), NULL, 16);
+    }
+    (void)fclose(status);
+    return (ignored >> (SIGTERM - 1) & 1) == 0;
 }
 
 void child_free(struct child *child)

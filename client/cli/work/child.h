@@ -26,9 +26,8 @@ struct child {
     int wait_status;         /* The waitpid() status, once the command has exited. */
     uint64_t lease_until_ms; /* The end of the lease, as the watchdog knows it. */
     size_t args_sent;
-    size_t result_size;
+    uint64_t output_size; /* If this exceeds CHILD_RESULT_MAX, `result` is incomplete. */
     size_t errors_size;
-    bool result_cut; /* The output was truncated. */
     bool errors_cut;
     bool has_expired; /* The watchdog killed the command at the end of the lease. */
     char result[CHILD_RESULT_MAX];
@@ -50,6 +49,9 @@ bool child_serve(struct child *child, uint64_t lease_until_ms, int ms);
 
 /* Sends a signal to every process in the command's session. */
 void child_signal(const struct child *child, int number);
+
+/* Returns false if the command ignores SIGTERM or has exited, so that no stop can reach it. */
+bool child_notices_sigterm(const struct child *child);
 
 /* Kills any remaining processes and frees @child, which may be NULL. */
 void child_free(struct child *child);

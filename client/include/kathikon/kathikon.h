@@ -276,7 +276,7 @@ struct kth_claimed_list {
  * Further threads wait for a free session and get KTH_ERR_TIMEOUT if none becomes free.
  *
  * Returns KTH_ERR_SESSION if the session expired because the handle was idle for longer than its
- * TTL. The session's leases are then lost, and the next claim opens a new session. After
+ * TTL and its leases. The next claim then opens a new session. After
  * KTH_ERR_UNKNOWN, jobs may have been leased. The next claim from any thread receives those jobs,
  * even if that claim names other queues. If you call kth_heartbeat() before the next claim, the
  * jobs are requeued instead. */
@@ -646,6 +646,11 @@ KTH_API KTH_MUST enum kth_status kth_queue_purge(struct kth_client *client, cons
  * existed or has been removed. */
 KTH_API KTH_MUST enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id,
                                           uint32_t wait_ms, struct kth_job **job_out);
+
+/* Returns true if the job has completed, but its worker could not store the result. The job's
+ * `result` is then a JSON object with the cause, so call this function before you read a result.
+ * Since 0.11.0. */
+KTH_API bool kth_job_result_dropped(const struct kth_job *job);
 
 #define KTH_EVENTS_NOW UINT64_MAX
 

@@ -73,7 +73,8 @@ KTH_API KTH_MUST enum kth_status kth_worker_open(const struct kth_worker_options
 
 /* Registers @handler for jobs with the task name @name. If @time_limit_ms is positive, an attempt
  * that takes longer fails and kth_task_lost() becomes true. A new thread then replaces the thread
- * that is still running the handler.
+ * that is still running the handler. The job keeps its lease until the handler returns, for at most
+ * 30 s, so that the job's retry and its ordered group do not overlap with the handler.
  *
  * A job without a handler is requeued with a 10 s delay, because another worker may have a handler
  * for it. Such jobs start to fail 10 minutes after this worker first saw their task name. The
@@ -158,7 +159,8 @@ KTH_API bool kth_task_lost(const struct kth_task *task);
 KTH_API uint32_t kth_task_grace_ms(const struct kth_task *task);
 
 /* Sets the job's result, which is copied. Returns KTH_ERR_TOO_LARGE if the result exceeds 64 KiB,
- * or KTH_ERR_NOMEM. The job is still completed after an error, without that result. */
+ * or KTH_ERR_NOMEM. The job is still completed after an error, with a marker that
+ * kth_job_result_dropped() recognizes. */
 KTH_API KTH_MUST enum kth_status kth_task_result(struct kth_task *task, const void *result,
                                                  size_t result_size);
 

@@ -6,6 +6,7 @@
 #include "client/lib/core/lists.h"
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
+#include "rpc/json/dropped_result.h"
 
 #define HEADLINE_BYTES_MAX 400u /* Of a job's error, so that it fits in the client's message. */
 
@@ -67,6 +68,13 @@ static enum kth_status fail_unfinished(struct kth_client *client, const struct k
     char id[KTH_ID_TEXT_SIZE];
     kth_id_format(&job->id, id);
     return client_fail(client, KTH_ERR_TIMEOUT, "%s; see 'kathikon show %s'", opening, id);
+}
+
+bool kth_job_result_dropped(const struct kth_job *job)
+{
+    struct slice cause;
+    return job != NULL &&
+           dropped_result_parse(slice_of(job->result.data, job->result.size), &cause);
 }
 
 enum kth_status kth_wait(struct kth_client *client, const struct kth_id *id, uint32_t wait_ms,

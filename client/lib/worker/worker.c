@@ -75,6 +75,7 @@ static const char *read_variable_ms(const char *name, uint32_t ms_min, uint32_t 
 static void keep_options(struct kth_worker *worker, const struct kth_worker_options *options)
 {
     worker->concurrency = options->concurrency == 0 ? CONCURRENCY_DEFAULT : options->concurrency;
+    worker->hung_max = worker->concurrency;
     worker->grace_ms = options->grace_ms;
     worker->lease_ms = options->lease_ms;
     worker->weighted = options->queues != NULL && options->weights != NULL;
@@ -268,19 +269,31 @@ static void drain(struct kth_worker *worker)
     }
 }
 
-/* Releases the jobs that are still running, and waits briefly for pending reports. Returns true if
- * any handler was still running. The caller holds the lock. */
+/* Returns true if the cluster has yet to acknowledge a release or an outcome. The caller holds the
+ * lock. */
+static bool has_pending_reports(const struct kth_worker *worker)
+{
+    for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
+        const struct kth_task *task = &worker->tasks[i];
+        if (task->state != TASK_FREE && task->overdue && !task->overdue_reported) return true;
+    }
+    return worker->releases.count > 0 || worker->open > worker->busy + worker->hung;
+}
+
+/* Releases the jobs that are still running, fails those that have exceeded their time limit, and
+ * waits briefly for pending reports. Returns true if any handler was still running. The caller holds
+ * the lock. */
 static bool release_running(struct kth_worker *worker)
 {
     uint64_t until_ms = os_now_ms() + WORKER_FINAL_REPORT_MS;
     bool any = worker->busy + worker->hung > 0;
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         struct kth_task *task = &worker->tasks[i];
+        task->report_at_ms = 0;
         if (task->state == TASK_FREE || task->state == TASK_ENDED) continue;
         if (!atomic_exchange(&task->lost, true)) worker_queue_release(worker, task->job);
     }
-    while ((worker->releases.count > 0 || worker->open > worker->busy + worker->hung) &&
-           os_now_ms() < until_ms) {
+    while (has_pending_reports(worker) && os_now_ms() < until_ms) {
         worker_wait(worker, WORKER_RETRY_MS);
     }
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {

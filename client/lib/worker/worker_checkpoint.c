@@ -19,6 +19,11 @@ enum kth_status kth_task_save(struct kth_task *task, const void *data, size_t si
                                               .number = atomic_fetch_add(&task->saves, 1) + 1,
                                               .data = data,
                                               .size = size};
+    /* The cluster would accept a save after the time limit, because the job still has its lease. */
+    if (atomic_load(&task->lost)) {
+        return logged(task, "save",
+                      client_fail(task->worker->client, KTH_ERR_FENCED, "the attempt has ended"));
+    }
     enum kth_status status = kth_checkpoint_save(task->worker->client, &checkpoint);
     if (status == KTH_ERR_FENCED || status == KTH_ERR_NOT_FOUND) atomic_store(&task->lost, true);
     return logged(task, "save", status);

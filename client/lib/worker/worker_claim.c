@@ -7,18 +7,18 @@
 
 /* Frees the slots of handlers that are still running after their attempt timed out. A hung handler
  * keeps its thread, so a new thread takes over the slot. No thread is added once the number of hung
- * handlers reaches `concurrency`, because the worker then stops claiming. The caller holds the
+ * handlers reaches `hung_max`, because the worker then stops claiming. The caller holds the
  * lock. */
 static void free_hung_slots(struct kth_worker *worker)
 {
     for (uint32_t i = 0; i < 2 * worker->concurrency; i++) {
         struct kth_task *task = &worker->tasks[i];
         uint32_t hung = worker->hung + 1;
-        if (task->state != TASK_RUNNING || !task->overdue_reported) continue;
-        bool wanted =
-            hung < worker->concurrency && worker->thread_count - hung < worker->concurrency;
+        if (task->state != TASK_RUNNING || !task->leaves_slot) continue;
+        bool wanted = hung < worker->hung_max && worker->thread_count < 2 * worker->concurrency &&
+                      worker->thread_count - hung < worker->concurrency;
         if (wanted && !worker_add_thread(worker)) break; /* Retry later. */
-        if (hung == worker->concurrency) worker->hung_at_ms = os_now_ms();
+        if (hung == worker->hung_max) worker->hung_at_ms = os_now_ms();
         worker->hung = hung;
         worker->busy--;
         task->hangs = true;
@@ -29,7 +29,7 @@ static void free_hung_slots(struct kth_worker *worker)
 /* Returns true if all slots have been hung for WORKER_GIVE_UP_MS. The caller holds the lock. */
 static bool is_stuck(const struct kth_worker *worker)
 {
-    return worker->hung >= worker->concurrency && worker->open == worker->hung &&
+    return worker->hung >= worker->hung_max && worker->open == worker->hung &&
            os_now_ms() >= worker->hung_at_ms + WORKER_GIVE_UP_MS;
 }
 
@@ -84,6 +84,7 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
     task->backs_off = false;
     task->overdue = false;
     task->overdue_reported = false;
+    task->leaves_slot = false;
     task->hangs = false;
     task->progress_new = false;
     atomic_store(&task->cancelled, false);
@@ -116,19 +117,6 @@ static void begin_or_release(struct kth_worker *worker, struct worker_jobs *jobs
     (void)pthread_mutex_unlock(&worker->lock);
 }
 
-/* Logs once that a lease is longer than the session, whose expiry would end the lease early. */
-static void warn_of_long_lease(struct kth_worker *worker, uint32_t lease_ms)
-{
-    uint32_t ttl_ms = worker->client->session_ttl_ms;
-    if (ttl_ms == 0) ttl_ms = KTH_SESSION_TTL_MS_DEFAULT;
-    if (lease_ms <= ttl_ms || worker->claimer.warned_of_lease) return;
-    worker->claimer.warned_of_lease = true;
-    worker_log(worker,
-               "a job has a lease of %u ms, but loses it if this worker is unreachable for %u ms, "
-               "because the session then expires; to keep the lease, raise KATHIKON_SESSION_TTL_MS",
-               (unsigned)lease_ms, (unsigned)ttl_ms);
-}
-
 static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list, uint64_t sent_at_ms)
 {
     struct worker_jobs *jobs = calloc(1, sizeof *jobs);
@@ -144,7 +132,6 @@ static void take_jobs(struct kth_worker *worker, struct kth_claimed_list *list, 
     }
     *jobs = (struct worker_jobs){.list = list, .users = 1};
     for (size_t i = 0; i < list->count; i++) {
-        warn_of_long_lease(worker, list->jobs[i].lease_ms);
         begin_or_release(worker, jobs, i, sent_at_ms);
     }
     worker_jobs_unref(worker, jobs);

@@ -27,6 +27,7 @@
 #include "client/lib/core/client.h"
 #include "client/lib/worker/open_claims.h"
 #include "raft_fsm/base/limits.h"
+#include "rpc/json/dropped_result.h"
 #include "rpc/net/ring.h"
 
 #define WORKER_CONCURRENCY_MAX 256u
@@ -40,7 +41,8 @@
 /* The worker gives up after this long if the cluster keeps rejecting its requests, or if all of its
  * handlers stay hung. */
 #define WORKER_GIVE_UP_MS        60000u
-#define WORKER_REJECTED_RETRY_MS 5000u /* Retry delay after a rejection. */
+#define WORKER_OVERTIME_MS       30000u /* How long a job keeps its lease after its time limit. */
+#define WORKER_REJECTED_RETRY_MS 5000u  /* Retry delay after a rejection. */
 #define WORKER_UNKNOWN_MAX       64u
 
 /* One claim response, shared by the tasks of its jobs. */
@@ -77,6 +79,8 @@ struct kth_task {
     uint32_t time_limit_ms; /* The handler's time limit. */
     bool overdue;           /* The handler exceeded its limit, so the attempt fails. Locked. */
     bool overdue_reported;  /* The cluster has acknowledged that failure. Locked. */
+    uint64_t report_at_ms;  /* When that failure is reported. 0: at once. Locked. */
+    bool leaves_slot; /* The handler's time is up, so another job may take its slot. Locked. */
     /* The handler is still running after its time limit, and no longer occupies a slot. Locked. */
     bool hangs;
     bool progress_new; /* There is unsent progress. Locked, like the next two fields. */
@@ -92,6 +96,7 @@ struct kth_task {
     bool backs_off; /* See kth_task_back_off(). */
     uint8_t *result;
     size_t result_size;
+    char dropped[DROPPED_RESULT_SIZE]; /* The marker that replaces the result, or "". */
     uint64_t delay_ms;
     atomic_uint_fast64_t saves; /* Numbers the checkpoints. It keeps rising across jobs. */
     struct kth_fail_options fail;
@@ -177,7 +182,6 @@ struct worker_claimer {
     struct waiter waiter;
     atomic_bool served;      /* A claim has succeeded. */
     uint64_t rejected_at_ms; /* When the cluster began to reject every claim, or 0. */
-    bool warned_of_lease;    /* The worker has logged that a lease outlasts the session. */
     bool may_send;           /* The loop holds the session. Locked, like the next two fields. */
     uint32_t in_flight;
     struct open_claims open;
@@ -208,7 +212,8 @@ struct kth_worker {
     uint32_t busy;       /* Slots in use. Locked. */
     uint32_t open;       /* Tasks that are not in TASK_FREE. Locked. */
     uint32_t hung;       /* Number of hung handlers. Locked, like the next field. */
-    uint64_t hung_at_ms; /* When `hung` reached `concurrency`. */
+    uint64_t hung_at_ms; /* When `hung` reached `hung_max`. */
+    uint32_t hung_max;   /* The worker stops claiming at this many hung handlers. */
     uint32_t concurrency;
     uint32_t withheld;     /* Slots that must not claim. See worker_limit_slots(). Locked. */
     uint32_t thread_count; /* Exceeds `concurrency` after handlers have hung. Locked. */
@@ -292,6 +297,13 @@ void worker_limit_slots(struct kth_worker *worker, uint32_t slots);
 /* Releases the job without a backoff, or snoozes it if @delay_ms is not 0. The job does not count
  * toward jobs_max, and the worker is not idle before the job is due. */
 void worker_requeue(struct kth_task *task, uint64_t delay_ms);
+
+/* Lets another job take the slot of a handler that has enforced its own time limit. */
+void worker_leave_slot(struct kth_task *task);
+
+/* Replace the task's result with the marker of a dropped result, and log the cause. */
+void worker_drop_result(struct kth_task *task, const char *cause);
+void worker_drop_large_result(struct kth_task *task, uint64_t size);
 
 /* Drops a reference to @jobs, and frees @jobs if that was the last reference. */
 void worker_jobs_unref(struct kth_worker *worker, struct worker_jobs *jobs);

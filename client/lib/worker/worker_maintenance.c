@@ -19,9 +19,10 @@ struct overdue {
     uint32_t limit_ms;
 };
 
-/* Finds the next task that has exceeded its time limit and whose failure has not been reported. The
+/* Finds the next task that has exceeded its time limit and whose failure must be reported now. The
  * search starts at index *@at and advances *@at past the task. The task's attempt fails regardless
- * of what the handler does later. Returns false if there is no such task. */
+ * of what the handler does later, but the job keeps its lease while the handler stops. Returns false
+ * if there is no such task. */
 static bool find_overdue(struct kth_worker *worker, uint32_t *at, struct overdue *overdue_out)
 {
     bool found = false;
@@ -32,8 +33,11 @@ static bool find_overdue(struct kth_worker *worker, uint32_t *at, struct overdue
         if (task->state == TASK_RUNNING && task->due_at_ms != 0 && now_ms >= task->due_at_ms) {
             task->due_at_ms = 0;
             task->overdue = !atomic_exchange(&task->lost, true);
+            task->report_at_ms = now_ms + WORKER_OVERTIME_MS;
+            task->leaves_slot = true;
         }
         if (task->state == TASK_FREE || !task->overdue || task->overdue_reported) continue;
+        if (now_ms < task->report_at_ms) continue;
         *overdue_out = (struct overdue){task, task->number, task->job->id, task->job->token,
                                         task->time_limit_ms};
         found = true;

@@ -10,7 +10,7 @@ uint32_t worker_claimable_count(const struct kth_worker *worker)
     uint32_t room = 2 * worker->concurrency - worker->open;
     uint32_t count = worker->concurrency - worker->busy;
     if (atomic_load(&worker->quiet) || worker->releases.count > 0) return 0;
-    if (worker->hung >= worker->concurrency) return 0;
+    if (worker->hung >= worker->hung_max) return 0;
     if (os_now_ms() < worker->backoff.until_ms) return 0;
     if (count <= worker->withheld) return 0;
     count -= worker->withheld;

@@ -47,11 +47,9 @@ def test_a_response_completes_fails_or_discards(rig: Rig) -> None:
     rig.work()
     assert reaches(rig.enqueue(201, '{"a": 1}'), "completed")["result"] == {"a": 1}
     assert len(reaches(rig.enqueue(200, f'"{"x" * 65534}"'), "completed")["result"]) == 65534
-    for body in "OK", "1" * 65537:
+    for body, cause in ("OK", "is not valid JSON"), ("1" * 65537, "exceeds the limit of 64 KiB"):
         job = reaches(rig.enqueue(200, body, {"Content-Type": "application/json"}), "completed")
-        assert not job.get("result") and not job.get("result_text")
-    rig.logs("the body is not valid JSON")
-    rig.logs("the body exceeds the limit of 64 KiB")
+        assert job["result"] == {"kathikon_dropped_result": f"the response's body {cause}"}
     assert error_of(rig.enqueue(200, "no such user", {"Kathikon-Discard": "true"}, max_attempts=99)) == "HTTP 200: no such user"
     assert rig.pings == 1
     assert error_of(rig.enqueue(500, "a\n\x1b[2J")) == r"HTTP 500: a\n\x1b[2J"
@@ -400,6 +398,25 @@ def test_the_retry_after_a_gateway_timeout_waits_for_the_deadline(rig: Rig) -> N
     assert job["available_at_ms"] >= rig.seen[0]["deadline_ms"]
     rig.on_ping = Request.drop
     assert reaches(rig.enqueue(524), "scheduled")["available_at_ms"] >= rig.seen[1]["deadline_ms"]
+
+
+def test_a_request_past_its_time_limit_frees_its_slot_but_keeps_its_lease(rig: Rig) -> None:
+    may_answer = threading.Event()
+
+    def answer(request: Request) -> None:
+        if request.job["id"] == late:
+            may_answer.wait(HANG_S)
+        request.answer()
+
+    rig.on_job = answer
+    late, later = (rig.enqueue(group="account", group_ordered=True) for _ in range(2))
+    rig.work(f"--time-limit={HANG_S // 30}s")
+    reaches(late, "executing")
+    reaches(rig.enqueue(), "completed")
+    assert [api(f"jobs/{job}")["state"] for job in (late, later)] == ["executing", "available"]
+    may_answer.set()
+    assert "timed out" in error_of(late)
+    reaches(later, "completed")
 
 
 def test_a_late_proxy_error_also_waits_for_the_deadline(rig: Rig) -> None:

@@ -33,13 +33,26 @@ expect_job() { # ID STATE WORDS-OF-RESULT-OR-REASON
 
 start_node node
 
-# ---- More output than a result holds: the work is done, and it is said ----
+# ---- Output that exceeds the limit is dropped, and reading it fails ----
 
 long=$(enqueue long)
-"$kathikon" work --queue long --exec 'head -c 70000 /dev/zero' --max-jobs 1 2>"$scratch/out" || fail work
-expect_text "$scratch/out" "job $long: the result was truncated to the first 65536 bytes"
-has_state "$long" completed || fail 'it is not completed'
-passed 'a result that is cut is told'
+fits=$(enqueue fits)
+merge=$(enqueue merge --after "$long" --after "$fits")
+"$kathikon" work --queue long --exec 'head -c 65537 /dev/zero' --max-jobs 1 2>"$scratch/out" || fail work
+"$kathikon" work --queue fits --exec 'head -c 65536 /dev/zero | tr "\0" x' --max-jobs 1 || fail work
+expect_text "$scratch/out" "job $long: the result is dropped"
+for reader in "wait $long" "before $merge"; do
+  # shellcheck disable=SC2086 # a command and its argument
+  "$kathikon" $reader >"$scratch/out" 2>"$scratch/err"
+  [ $? -eq 9 ] || fail "$reader did not exit with 9"
+  expect_text "$scratch/err" "job $long has completed, but its result was dropped: the result has 65537 bytes"
+  ! grep -q kathikon_dropped_result "$scratch/out" || fail "$reader printed the marker as a result"
+done
+expect_text "$scratch/out" "$fits  completed"
+"$kathikon" wait --no-result "$long" "$fits" >"$scratch/out" || fail 'wait --no-result failed'
+[ ! -s "$scratch/out" ] || fail 'wait --no-result printed a result'
+[ "$("$kathikon" wait "$fits" | wc -c)" -eq 65536 ] || fail 'a result at the limit is incomplete'
+passed 'reading a dropped result fails'
 
 # ---- C87: whatever one command does, its job alone has it ----
 
@@ -56,8 +69,7 @@ expect_job "$good" completed fine
 expect_job "$bad" discarded 'exit code 7: why'
 expect_job "$killed" discarded 'signal 9'
 expect_job "$deaf" completed ''
-expect_job "$loud" completed xxxx
-[ "$(field "$loud" '.result | length')" -eq 65536 ] || fail 'a result over 64 KiB was not cut there'
+expect_job "$loud" completed 'kathikon_dropped_result.*3000000 bytes'
 expect_job "$leaves" completed left
 expect_job "$last" completed last
 kill -TERM "$worker"
@@ -117,6 +129,18 @@ within 10 has_state "$stop" cancelled || fail "the job is $(field "$stop" .state
 kill -TERM "$worker"
 wait "$worker" || fail "the worker ended with $? after SIGTERM"
 passed 'a cancel request reaches the command'
+
+# shellcheck disable=SC2016 # the words with $ are for the command
+start_worker --exec 'read -r args; eval "$args"' --queue trap --concurrency 2 --lease $((3 * factor))s
+stops=$(enqueue trap --args "trap 'touch $scratch/stopped; exit 0' TERM; touch $scratch/catches; sleep 3600 & wait")
+ignores=$(enqueue trap --args "trap '' TERM; touch $scratch/ignores; until [ -e $scratch/stopped ]; do sleep 0.1; done; sleep 1; echo paid")
+within 10 test -e "$scratch/catches" -a -e "$scratch/ignores" || fail 'the commands did not start'
+"$kathikon" cancel "$ignores" "$stops" --request >/dev/null || fail 'the request was refused'
+expect_job "$stops" cancelled ''
+expect_job "$ignores" completed paid
+kill -TERM "$worker"
+wait "$worker" || fail "the worker ended with $? after SIGTERM"
+passed 'a cancelled command that exits with 0 completes its job only if it ignores SIGTERM'
 
 # ---- What the command itself asks of the cluster ----
 

@@ -31,6 +31,7 @@ struct node {
     bool silent_beat;    /* heartbeats get no answer */
     bool silent_once;    /* nor does the first release */
     bool refuse_results; /* Rejects completions that have a result. */
+    bool has_marker;     /* A completion had the marker of a dropped result. */
     bool refuse_snoozes;
     bool full_once; /* Rejects the first completion for lack of disk space. */
     bool refuse;    /* completions and failures */
@@ -124,6 +125,9 @@ static void answer(struct fake_server *server, const struct fake_request *reques
         return;
     }
     bool has_result = memmem(request->bytes, request->size, "a result", 8) != NULL;
+    if (memmem(request->bytes, request->size, "dropped_result", 14) != NULL) {
+        node->has_marker = true;
+    }
     if ((node->refuse && (request->type == COMMAND_COMPLETE || request->type == COMMAND_FAIL)) ||
         (node->refuse_results && has_result) ||
         (node->refuse_snoozes && request->type == COMMAND_SNOOZE)) {
@@ -202,6 +206,8 @@ static struct {
     struct job_log log;
     pthread_t thread;
     enum kth_status status;
+    unsigned failed_before_return;
+    enum kth_status late_save;
 } bench;
 
 static int setup(void **state)
@@ -331,7 +337,7 @@ static void stuck(struct kth_task *task, void *data)
     struct job_log *log = data;
     (void)task;
     note_entry(log);
-    (void)poll(&(struct pollfd){.fd = log->let_go_fd, .events = POLLIN}, 1, 10000);
+    (void)poll(&(struct pollfd){.fd = log->let_go_fd, .events = POLLIN}, 1, 60000);
 }
 
 /* The first two jobs. */
@@ -561,9 +567,32 @@ TEST(handlers_that_hang_leave_their_places_to_others)
     start(hangs_twice, 200);
     wait_for(&bench.node.completed, 40);
     assert_int_equal(bench.log.at_once_max, 5); /* three beside those that hang */
-    assert_int_equal(bench.node.failed, 2);
+    assert_int_equal(bench.node.failed, 0);     /* The hung handlers' jobs keep their leases. */
     stop(KTH_ERR_BUSY);
+    assert_int_equal(bench.node.failed, 2);
     assert_int_equal(bench.node.released, 0);
+}
+
+static void ends_after_its_time_limit(struct kth_task *task, void *data)
+{
+    note_entry(data);
+    while (!kth_task_lost(task)) {
+        (void)usleep(LOOK_US);
+    }
+    (void)usleep(2000000);
+    bench.failed_before_return = bench.node.failed;
+    bench.late_save = kth_task_save(task, "1", 1);
+}
+
+TEST(a_job_keeps_its_lease_after_the_time_limit_until_its_handler_returns)
+{
+    begin(1, 1);
+    start(ends_after_its_time_limit, 200);
+    wait_for(&bench.node.failed, 1);
+    stop(KTH_OK);
+    assert_int_equal(bench.failed_before_return, 0);
+    assert_int_equal(bench.late_save, KTH_ERR_FENCED);
+    assert_int_equal(bench.node.completed + bench.node.released, 0);
 }
 
 static void outlasts_the_grace_time(struct kth_task *task, void *data)
@@ -589,6 +618,8 @@ TEST(a_worker_whose_places_all_hang_ends_with_an_error)
     begin(9, 2);
     bench.worker->grace_ms = 200;
     start(hangs_twice, 100);
+    (void)usleep((WORKER_OVERTIME_MS - 1000) * 1000);
+    assert_int_equal(bench.node.failed, 0);
     wait_for(&bench.node.failed, 2);
     for (bool all = false; !all;) {
         (void)usleep(LOOK_US);
@@ -650,12 +681,29 @@ TEST(a_retry_delay_above_the_limit_is_clamped)
     assert_int_equal(bench.node.delay_ms, KTH_DELAY_MS_MAX);
 }
 
-TEST(a_job_whose_result_is_rejected_is_completed_without_it)
+TEST(a_job_whose_result_is_rejected_is_completed_with_a_marker)
 {
     bench.node.refuse_results = true;
     begin(1, 1);
     run_until(has_result, &bench.node.completed, 1);
     assert_int_equal(bench.node.failed, 0);
+    assert_true(bench.node.has_marker);
+}
+
+static bool is_dropped(const char *result)
+{
+    return kth_job_result_dropped(&(struct kth_job){.result = {result, strlen(result)}});
+}
+
+TEST(only_the_exact_marker_is_a_dropped_result)
+{
+    assert_true(is_dropped("{\"kathikon_dropped_result\":\"too large\"}"));
+    assert_true(is_dropped(" { \"kathikon_dropped_result\" : \"\" }\n"));
+    assert_false(is_dropped("{\"kathikon_dropped_result\":\"a\",\"b\":1}"));
+    assert_false(is_dropped("{\"kathikon_dropped_result\":1}"));
+    assert_false(is_dropped("[{\"kathikon_dropped_result\":\"a\"}]"));
+    assert_false(is_dropped("{}"));
+    assert_false(is_dropped(""));
 }
 
 TEST(an_outcome_that_a_full_disk_rejects_is_reported_again)

@@ -1,0 +1,21 @@
+/* dropped_result.h - The marker that a worker stores instead of a result that it cannot store.
+ *
+ * The marker is an ordinary result, {"kathikon_dropped_result":"CAUSE"}, so the cluster needs no rule
+ * for it. The language packages write and recognize the same object. */
+#ifndef KTH_RPC_JSON_DROPPED_RESULT_H
+#define KTH_RPC_JSON_DROPPED_RESULT_H
+
+#include <stdbool.h>
+
+#include "raft_fsm/base/buffer.h"
+
+#define DROPPED_RESULT_SIZE 160u
+
+/* Writes the marker. @cause is one of our own messages, which needs no escapes, and has at most 120
+ * bytes. */
+void dropped_result_format(const char *cause, char marker_out[DROPPED_RESULT_SIZE]);
+
+/* Returns true if @result is a marker, and sets *@cause_out to its cause as a JSON string. */
+bool dropped_result_parse(struct slice result, struct slice *cause_out);
+
+#endif
