@@ -14,9 +14,9 @@ class JobsTest < Minitest::Test
 
   def test_options_become_words_of_the_api
     at = Time.at(1_797_740_008, 14, :millisecond)
-    job = Kathikon::NewJob.new("w", { to: "x" }, at: at, expires_in: 0.0001, lease: 30, unique: "u", unique_until: 2, replace: true,
+    job = Kathikon::NewJob.new("w", { to: "x" }, at: at, delay: 0.0001, lease: 30, unique: "u", unique_until: 2, replace: true,
                                                  after: ["a", Kathikon::Job.new("b")], queue: nil)
-    assert_equal({ "worker" => "w", "schedule_at_ms" => 1_797_740_008_014, "expires_in_ms" => 1, "lease_ms" => 30_000, "unique_key" => "u",
+    assert_equal({ "worker" => "w", "schedule_at_ms" => 1_797_740_008_014, "schedule_in_ms" => 1, "lease_ms" => 30_000, "unique_key" => "u",
                    "unique_until" => 2000, "unique_replace" => true, "after" => %w[a b], "args" => { to: "x" } }, job.later)
     assert_match(/unknown option "to".*in braces/, assert_raises(ArgumentError) { Kathikon::NewJob.new("w", to: "x") }.message)
     assert_raises(TypeError) { Kathikon::NewJob.new("w", delay: "5").body }
@@ -55,7 +55,6 @@ class JobsTest < Minitest::Test
     call = { delay: 60, expires_at: Time.at(3), group_ordered: true }
     [defaults.set(**call).job, defaults.job.with(**call)].each { |job| assert_equal({ queue: "eggs", **call }, job.options) }
     assert_equal [Time.at(2), 2], defaults.set(delay: nil, group_ordered: false).job.options.values_at(:at, :group_limit)
-    assert_rejects(/delay and at/) { Fragile.set(at: Time.at(2), delay: 60).job }
   end
 
   def test_groups_and_expiry_become_keys_of_the_api

@@ -25,7 +25,7 @@ class KillSessionTest < Minitest::Test
   end
 
   # The part of an attempt that the worker's side of a child uses.
-  Attempt = Struct.new(:stop_reason) do
+  Attempt = Struct.new(:pending_stop) do
     def stopping? = false
   end
 

@@ -72,9 +72,9 @@ class PoolsTest < Minitest::Test
     assert_includes @log.string, 'not serving the queue "reports" at 127.0.0.1:2'
   end
 
-  def test_a_limit_may_name_a_queue_that_is_not_listed
+  def test_a_limit_for_a_queue_that_is_not_listed_gets_a_warning
     assert_equal [[:main, 4, "a"]], pools(queues: ["a"], concurrency: { unlisted: 1 })
-    assert_empty @log.string
+    assert_includes @log.string, 'concurrency names the queue "unlisted", but the worker serves only a'
   end
 
   def test_invalid_options_are_rejected

@@ -51,7 +51,7 @@ module Kathikon
       dead = false
       loop do
         announce_shutdown
-        interrupt if @attempt.stop_reason && !@kill_at
+        interrupt if @attempt.pending_stop && !@kill_at
         return if @kill_at && Kathikon.now >= @kill_at
         break if @pipe.wait_readable(POLL_INTERVAL)
         return if dead
@@ -80,7 +80,7 @@ module Kathikon
     # child that is not ready still has the application's signal handlers, so it is killed at once.
     def interrupt
       @kill_at = Kathikon.now + (@ready ? STOP_TIME : 0)
-      @stop_reasons.send(@attempt.stop_reason, 0)
+      @stop_reasons.send(@attempt.pending_stop, 0)
       Process.kill(:TERM, @pid) if @ready
     rescue SystemCallError
       nil # the child has exited, but its outcome may still be in the socket
@@ -128,7 +128,7 @@ module Kathikon
       reason = stop_reasons.recv_nonblock(MESSAGE_MAX, exception: false)
       return unless @handling && reason.is_a?(String) && !reason.empty?
       @attempt.stop(reason.force_encoding("UTF-8"))
-      Thread.main.raise(@attempt.receive_stop) # unlike Kernel#raise, this respects Thread.handle_interrupt
+      Thread.main.raise(Stopped, @attempt.stop_reason) # unlike Kernel#raise, this respects Thread.handle_interrupt
     end
   end
 end

@@ -38,7 +38,7 @@ module Kathikon
     private
 
     def deadline(attempt)
-      return Float::INFINITY if attempt.finished || attempt.stop_reason == "lost"
+      return Float::INFINITY if attempt.finished || attempt.pending_stop == "lost"
       [[attempt.since, attempt.requested_at + POLL_ALLOWANCE].min, @renewed_at].max + attempt.lease
     end
   end

@@ -6,7 +6,7 @@ module Kathikon
   class StepThreads < ThreadGroup
     attr_accessor :outer, :running, :stopped
 
-    # Returns the block's value, and whether Stopped was raised in the block or in a thread that the block started.
+    # Returns the block's value, and whether the block, or a thread that the block started, has seen a stop.
     def self.watch
       group = new
       group.outer, group.running = Thread.current.group, true

@@ -28,6 +28,6 @@ end
 $stdout.sync = true
 $stdin.each_line do |line|
   puts "id #{send_step(Kathikon.client, **JSON.parse(line, symbolize_names: true))}"
-rescue Kathikon::Invalid
+rescue Kathikon::Invalid, ArgumentError
   puts "raises"
 end

@@ -27,8 +27,24 @@ module OpenTelemetry
   end
 end
 
-def job_of(task:, args:, options:)
-  Kathikon::NewJob.new(task, args, **options, **options.slice(:at, :expires_at).transform_values { |time| Time.at(time) })
+def options_of(given) = { **given, **given.slice(:at, :expires_at).transform_values { |time| Time.at(time) } }
+def job_of(task:, args:, options:) = Kathikon::NewJob.new(task, args, **options_of(options))
+
+# The task of the call `submit`, which sets its defaults.
+class Submitted
+  include Kathikon::Task
+end
+
+def submit(defaults:, options: {}, id: nil, copy: {}, beside: {})
+  Submitted.task("t", **options_of(defaults))
+  job = Submitted.set(**options_of(options), **{ id: id }.compact).job.with(**options_of(copy))
+  Kathikon.client.enqueue(job, **options_of(beside)).id
+end
+
+def results(endless:, ids:, queue:)
+  waits = (endless + ids).map { |id| Thread.new { Kathikon.client.result(id) } }
+  Kathikon.client.enqueue("t", {}, queue: queue)
+  waits.last(ids.size).map(&:value)
 end
 
 def outcome(command)
@@ -42,6 +58,7 @@ rescue Kathikon::OutcomeUnknown => e
 end
 
 def manage(call:, with:)
+  return send(call, **with) if %w[submit results].include?(call)
   client = Kathikon.client
   with[:schedules]&.each_value { |rule| rule[:job] = Kathikon::NewJob.new("t") }
   return plain(client.jobs(**with).public_send(call.sub("list", "each"))) unless client.respond_to?(call)
@@ -49,6 +66,10 @@ def manage(call:, with:)
   plain(found) unless call.start_with?("pause", "resume", "delete")
 rescue Kathikon::Invalid, ArgumentError => e
   "invalid: #{e.message}"
+rescue Kathikon::ResultDropped => e
+  "dropped: #{e.message}"
+rescue Kathikon::JobFailed => e
+  "failed: #{e.message}"
 rescue Kathikon::Refused
   "refused"
 end
