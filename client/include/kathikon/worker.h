@@ -36,8 +36,9 @@ struct kth_worker;
 struct kth_task;
 
 /* Runs one job. When the handler returns, the job is completed unless the handler called
- * kth_task_fail(), kth_task_snooze() or kth_task_release(). If the handler exits its thread, the
- * attempt fails and the worker continues.
+ * kth_task_fail(), kth_task_snooze() or kth_task_release(), or learned of a stop from
+ * kth_task_cancelled() or kth_task_lost(). If the handler exits its thread, the attempt fails and
+ * the worker continues.
  *
  * If the process dies, its running attempts fail. They fail immediately if kathikon(1) is in the
  * PATH (see kth_worker_run()), and otherwise when their leases expire. In C++, exceptions must not
@@ -147,8 +148,8 @@ KTH_API void kth_worker_close(struct kth_worker *worker);
 /* Returns the job that the handler is running. The job is valid until the handler returns. */
 KTH_API const struct kth_claimed *kth_task_job(const struct kth_task *task);
 
-/* Returns true if cancellation of the job was requested. The handler should stop soon and call
- * kth_task_fail() with confirm_cancel set. */
+/* Returns true if cancellation of the job was requested. The handler should then stop soon. Once this
+ * function has returned true, the job is cancelled even if the handler returns normally. */
 KTH_API bool kth_task_cancelled(const struct kth_task *task);
 
 /* Returns true if this worker has lost the job's lease. The handler should stop immediately. */

@@ -88,6 +88,7 @@ static void begin_task(struct kth_worker *worker, struct worker_jobs *jobs, size
     task->hangs = false;
     task->progress_new = false;
     atomic_store(&task->cancelled, false);
+    atomic_store(&task->saw_cancel, false);
     atomic_store(&task->lost, false);
     atomic_store(&task->lease_until_ms, sent_at_ms + job->lease_ms);
     task->state = TASK_READY;

@@ -87,6 +87,7 @@ struct kth_task {
     uint8_t percent;
     char note[KTH_NOTE_MAX + 1];
     atomic_bool cancelled;
+    atomic_bool saw_cancel; /* kth_task_cancelled() has returned true. */
     atomic_bool lost;
     /* Lease expiry by the local clock. Never later than the cluster's expiry. */
     atomic_uint_fast64_t lease_until_ms;

@@ -90,8 +90,6 @@ class PoolRun(Run):
             case "one job waits":
                 if (states := sorted([(await self.record(*job))["state"] for job in self.jobs])) != ["available", "executing"]:
                     raise AssertionError(f"the jobs are {states}")
-            case "recover":
-                proxy.rules.clear()
             case "healthy":
                 await expect("the health file", "fresh", self.health_state)
             case "touched":

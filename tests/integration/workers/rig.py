@@ -121,7 +121,7 @@ async def main():
     parser.add_argument("--level", type=int, help="hold the clusters at this feature level, and omit the tester rows, which start their own nodes")
     chosen = parser.parse_args()
     held_level.set(chosen.level)
-    rows = [row for row in chosen_rows(chosen.rows) if not (chosen.level and "helper" in row)]
+    rows = [row for row in chosen_rows(chosen.rows) if not chosen.level or ("helper" not in row and row.get("level", 0) <= chosen.level)]
     folder = Path(tempfile.mkdtemp(prefix="kathikon-workers-"))
     for name in chosen.runtime or RUNTIMES:
         if compiles := {".c": compile_c, ".ex": compile_elixir, ".go": compile_go}.get(RUNTIMES[name].suffix):

@@ -197,6 +197,14 @@ class Run:
             sessions = (await self.node.call("GET", "/v1/sessions?limit=1000"))["sessions"]
             if (lifetimes := {row["ttl_ms"] for row in sessions if row["pid"] == worker.pid}) != {LEASE * 1000}:
                 raise AssertionError(f"the worker's sessions have the lifetimes {sorted(lifetimes)}")
+        elif step == "session expires":
+            async def has_lost_its_worker():
+                return (await self.node.call("GET", f"/v1/jobs/{self.jobs[0][1]}/cause")).get("cause") == "lost_worker"
+
+            if not await within(PATIENCE, has_lost_its_worker):
+                raise AssertionError("the job does not report a lost worker")
+        elif step == "recover":
+            proxy.rules.clear()
         elif step == "heartbeats pass":
             wanted = proxy.heartbeats + 3
 

@@ -79,13 +79,18 @@ static void steps(struct kth_task *task, void *data)
     }
 }
 
-static void wait_told(struct kth_task *task, void *data)
+static void late(struct kth_task *task, void *data)
 {
     (void)data;
     started();
     while (!kth_task_lost(task) && !kth_task_cancelled(task)) {
         (void)usleep(50000);
     }
+}
+
+static void wait_told(struct kth_task *task, void *data)
+{
+    late(task, data);
     struct kth_fail_options options;
     kth_fail_options_init(&options);
     options.confirm_cancel = kth_task_cancelled(task);
@@ -258,6 +263,9 @@ int main(void)
                     {"hang", hang, 1000},
                     {"hog", hog, 0},
                     {"slow", slow, 0},
+                    {"overdue", slow, 200},
+                    {"late", late, 0},
+                    {"late-limited", late, 1000},
                     {"progress", slow, 0},
                     {"steps", steps, 0},
                     {"wait", wait_told, 0},

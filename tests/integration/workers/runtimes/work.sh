@@ -46,6 +46,7 @@ tidy)
   until_signal 'handler cleanup'
   ;;
 checkpoint) until_signal 'checkpoint saved' ;;
+late) until_signal 'stop seen' ;;
 not-json) printf '{\351' ;;
 too-large) printf '%70000s' x ;;
 fill)
