@@ -57,6 +57,19 @@ module Tasks
   DISCARDS, HOOK_MAY_END = Thread::Queue.new, Thread::Queue.new
   hook = ->(job, error) { (DISCARDS << [Kathikon.client.get(job.id)["state"], error.message]) && HOOK_MAY_END.pop }
   task(:Dies, "dies", process: true, max_attempts: 2, backoff: [0], on_discard: hook) { exit!(3) }
+  task(:Unsaved, "unsaved", process: true, backoff: [0]) do
+    Kathikon.step("charge") { Time.now }
+  ensure
+    exit!(3)
+  end
+  task(:Shielded, "shielded", process: true, lease: 2 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))) do
+    Thread.handle_interrupt(Kathikon::Stopped => :never) do
+      Kathikon.step("charge") do
+        Kathikon.current.progress(1)
+        sleep 0.01 until Thread.pending_interrupt?
+      end
+    end
+  end
   task(:Alone, "alone", process: true) do |dies: false|
     Kathikon.current.progress(7, "alone")
     dies ? exit!(3) : [Process.pid, Kathikon.current.before(partial: true).to_a.size]
@@ -404,6 +417,19 @@ class WorkerTest < Minitest::Test
       refute_equal Process.pid, Tasks::Alone.enqueue.result.first
       dies = Tasks::Alone.set(max_attempts: 1).enqueue(dies: true)
       assert_match(/its process ended: exit code 3/, assert_raises(Kathikon::JobFailed) { dies.result }.message)
+    end
+  end
+
+  def test_a_process_reports_an_unsavable_step_before_it_dies_and_saves_a_shielded_step
+    with_log do
+      Kathikon::Worker.new(queues: ["ruby"]).start do
+        assert_equal 1, assert_raises(Kathikon::JobFailed) { Tasks::Unsaved.enqueue.wait }.job["errors"].size
+        shielded = Tasks::Shielded.enqueue
+        until_it { client.get(shielded.id)["progress"] }
+        shielded.cancel
+        assert_raises(Kathikon::JobFailed) { shielded.wait }
+        assert_equal({ "charge" => nil }, client.request("GET", "/v1/jobs/#{shielded.id}/checkpoint")["checkpoint"])
+      end
     end
   end
 
