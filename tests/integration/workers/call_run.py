@@ -42,6 +42,7 @@ class CallRun(ManagementRun):
     async def step_many_waits(self, endless: int, ending: int, connections_max: int) -> None:
         node, other = self.clusters["ours"], f"{self.queue}-2"
         arguments = {"endless": await self.new_ids(endless, schedule_in_ms=86_400_000), "ids": await self.new_ids(ending), "queue": other}
+        await node.call("PATCH", f"/v1/queues/{other}", {"max_attempts": 1})  # A queue must exist before its jobs can be listed.
         results = asyncio.ensure_future(self.call("results", arguments))
         self.cleanup.callback(results.cancel)
 
