@@ -19,7 +19,6 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       notify({request: (requestCount += 1), name, given});
       requests.set(requestCount, {resolve, reject});
     });
-  const fetchPage = (cursor) => ask("pages", cursor);
 
   // Returns an attempt's methods for checkpoints and steps, which checkpoint.js performs in the worker. A thread is
   // reused, so an attempt that has ended must not reach the checkpoint of the next job.
@@ -28,9 +27,9 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       if (attempt.ended) throw Object.assign(new Error("lost"), {name: "Stopped"});
       return ask(...given);
     };
-    const step = async (name, does) => {
+    const step = async (name, does, options) => {
       if (typeof does !== "function") throw new TypeError("step " + String(name) + ": the second argument must be a function");
-      const saved = await call("beginStep", name);
+      const saved = await call("beginStep", name, options);
       if (saved) return saved.result;
       let isEncoding = false;
       try {
@@ -40,23 +39,26 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
         isEncoding = false;
         return await call("finishStep", name, result);
       } catch (error) {
-        if (!attempt.ended) await call("abandonStep", name, isEncoding && describe(error));
+        if (!attempt.ended) await call("abandonStep", name, isEncoding);
         throw error;
       }
     };
-    return {step, loadCheckpoint: () => call("load"), saveCheckpoint: (value) => call("save", value)};
+    return {step, loadCheckpoint: () => call("load"), saveCheckpoint: (value, options) => call("save", value, options)};
   }
 
   // Returns a Results object, as paged() in results.js does.
-  async function before({partial = false} = {}) {
-    const first = await fetchPage(null);
+  async function before(options) {
+    const first = await ask("pages", null, options);
     const results = {state: first.batch && first.batch.state, counts: first.batch, gone: first.gone};
     results[Symbol.asyncIterator] = async function* () {
-      for (let page = first; page; page = page.cursor !== null && (await fetchPage(page.cursor))) {
+      for (let page = first; page; page = page.cursor !== null && (await ask("pages", page.cursor))) {
         const isCounted = page === first || page.cursor === null;
         if (isCounted) results.gone = page.gone;
-        if (isCounted && page.missing && !partial) throw Object.assign(new Error(page.missing), {name: "ResultsGone"});
-        yield* page.outcomes;
+        if (isCounted && page.missing && !options?.partial) throw Object.assign(new Error(page.missing), {name: "ResultsGone"});
+        for (const outcome of page.outcomes) {
+          const get = () => { throw Object.assign(new Error(outcome.dropped), {name: "ResultDropped"}); };
+          yield outcome.dropped ? Object.defineProperty(outcome, "result", {configurable: true, get}) : outcome;
+        }
       }
     };
     return results;
@@ -109,11 +111,11 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       // A module that was compiled to CommonJS has its default export one level down.
       const handler = typeof exported === "function" ? exported : exported && exported.default;
       if (typeof handler !== "function") throw new TypeError("the default export of " + module + " is not a function");
-      if (/GeneratorFunction$/.test(handler[Symbol.toStringTag])) { // see runnable() in outcome.js
-        throw new TypeError("the handler is a generator function, so its body never runs; use an async function");
-      }
       if (isLimited) notify({started: true});
       value = await shared.attempts.run(attempt, handler, args, given);
+      if (typeof value?.next === "function" && typeof value.throw === "function") { // see notGenerator() in outcome.js
+        throw new TypeError("the handler is a generator function or returned a generator, whose body never runs; use an async function");
+      }
     } catch (error) {
       failure = describe(error);
     }
@@ -122,8 +124,8 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     if (failure) return notify({error: failure});
     try {
       return notify({value});
-    } catch (error) {
-      return notify({dropped: "the result is not JSON serializable: " + describe(error).message});
+    } catch {
+      return notify({dropped: "the result is not JSON: it has a part that cannot be copied, such as a function"});
     }
   }
 
@@ -141,10 +143,11 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
   if (!parentPort) for (const name of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(name, () => undefined);
 
   // A thread is reused, so an error that an earlier job left behind must not fail the current job.
-  process.on("uncaughtException", (error) => {
-    if (process.listenerCount("uncaughtException") > 1) return; // the handler's module handles such errors itself
+  process.on("uncaughtException", (error, origin) => {
     const attempt = shared.attempts.getStore();
-    notify(attempt && attempt.ended ? {late: describe(error), id: attempt.id} : {error: describe(error), fatal: true});
+    if (process.listenerCount("uncaughtException") === 1) {
+      notify(attempt && attempt.ended ? {late: describe(error), id: attempt.id} : {error: describe(error), fatal: true});
+    } else if (attempt && !attempt.ended && origin !== "unhandledRejection") notify({uncaught: describe(error)}); // the module has its own listener
   });
 
   if (process.env.KTH_JS_SECOND === "bun") delete process.env.BUN_BE_BUN; // see keeper.js

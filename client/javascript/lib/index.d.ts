@@ -11,8 +11,12 @@ export interface JobType {
 }
 export type AnyJobs = Record<string, JobType>;
 
-/** Job options. An omitted option uses the queue's setting or the cluster's default. */
-export interface Options {
+/**
+ * Job options. An omitted or undefined option uses the task's default, and null clears that default. The queue's setting
+ * or the cluster's default then applies.
+ */
+export type Options = {[Name in keyof OptionValues]?: OptionValues[Name] | null | undefined};
+interface OptionValues {
   queue?: string;
   /** Within a queue, jobs with a higher priority run first. */
   priority?: number;
@@ -39,7 +43,7 @@ export interface Options {
   replace?: boolean;
   /** An idempotency key, such as "welcome-4711". Sending the same key twice creates only one job. */
   key?: string;
-  /** The job's id. By default it is derived from `key`, or random. */
+  /** The job's id. By default it is derived from `key`, or random. An id beside a different key throws TypeError. */
   id?: string;
   /** Up to 64 dependencies (jobs or job ids) that must complete first. */
   after?: Array<string | {readonly id: string}>;
@@ -92,8 +96,8 @@ export type NewJob<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> =
   | (Options & {worker: DefinedJob; args?: any});
 
 /**
- * Creates an unsent job with its id assigned, so you can store the id and safely send the job more than once. Pass any
- * `key` here, because a key that is set later does not change the id.
+ * Creates an unsent job with its id assigned, so you can store the id and safely send the job more than once. A `key`
+ * that is set later replaces that id, as does a batch with a key.
  */
 export function newJob<Args = unknown>(worker: string | DefinedJob<Args>, args?: Args, options?: Options): Options & {worker: string; args: Args; id: string};
 
@@ -124,9 +128,12 @@ export class Job<Result = unknown> {
   readonly outcome: "new" | "exists" | "duplicate" | "spooled";
   /**
    * Waits for the job to finish and resolves to its handler's return value. Rejects with JobFailed if the job was
-   * discarded or cancelled, and with TimeoutError after `timeoutMs` (no limit by default).
+   * discarded or cancelled, with ResultDropped if the value could not be stored, and with TimeoutError after `timeoutMs`
+   * (no limit by default).
    */
   result(options?: CallOptions & {timeoutMs?: number}): Promise<Result>;
+  /** Like `result()`, but does not read the result. */
+  wait(options?: CallOptions & {timeoutMs?: number}): Promise<void>;
   /** Cancels the job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished. */
   cancel(options?: CallOptions): Promise<void>;
 }
@@ -169,7 +176,7 @@ export class Spool {
    * Rejects with OutcomeUnknown if the file was written but could not be made durable.
    */
   enqueue(worker: string | DefinedJob<any, any>, args?: unknown, options?: Options): Promise<string>;
-  enqueue(job: NewJob): Promise<string>;
+  enqueue(job: NewJob, options?: Options): Promise<string>;
 }
 
 export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
@@ -190,7 +197,7 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
     options?: Options & CallOptions,
   ): Promise<Job<Jobs[Name]["result"]>>;
   enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
-  enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
+  enqueue(job: NewJob<Jobs>, options?: Options & CallOptions): Promise<Job>;
   /**
    * Enqueues any number of jobs, up to 1,000 per request. If the cluster rejects a job, it still stores the other jobs
    * in that request. The call then rejects with an error that names the job, and sends no more requests.
@@ -203,6 +210,8 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
    * spooled job, to keep waiting until it reaches the cluster instead of rejecting with NotFound.
    */
   result(id: string, options?: CallOptions & {timeoutMs?: number; coming?: boolean}): Promise<unknown>;
+  /** Like `result()`, but does not read the result. */
+  wait(id: string, options?: CallOptions & {timeoutMs?: number; coming?: boolean}): Promise<void>;
   /** Cancels a job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished. */
   cancel(id: string, options?: CallOptions): Promise<void>;
   /** Retries a failed or cancelled job immediately. */
@@ -372,7 +381,7 @@ export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
     options?: Options & CallOptions,
   ): Promise<Job<Jobs[Name]["result"]>>;
   enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
-  enqueue(job: NewJob<Jobs>, options?: CallOptions): Promise<Job>;
+  enqueue(job: NewJob<Jobs>, options?: Options & CallOptions): Promise<Job>;
   enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
   /** Opens a nested batch, which counts as one member. It takes the same arguments as `Client.batch()`. */
   batch: Client<Jobs>["batch"];
@@ -397,8 +406,10 @@ export interface Outcome {
   readonly id: string;
   readonly worker: string;
   readonly state: string;
-  /** The handler's return value. */
+  /** The handler's return value. Reading it throws ResultDropped if the value could not be stored. */
   readonly result?: any;
+  /** The message of that error, if the result was dropped. */
+  readonly dropped?: string;
   /** The last error message, if the job did not complete. */
   readonly error?: string;
 }
@@ -463,6 +474,8 @@ export class Conflict extends KathikonError {
 export class JobFailed extends KathikonError {
   readonly job: any;
 }
+/** The job has completed, but its result was too large or not JSON. */
+export class ResultDropped extends KathikonError {}
 /** Results are missing, because their jobs were removed or the client lacks permission to inspect their queues. */
 export class ResultsGone extends KathikonError {}
 /** The job or batch did not finish within the timeout. */
@@ -488,5 +501,5 @@ export class Discard extends Error {
  * or that the attempt has already failed because of an unhandled rejection or a call to `process.exit()`.
  */
 export class Stopped extends Error {
-  readonly message: "cancelled" | "lost" | "time limit" | "shutdown";
+  readonly message: "cancelled" | "lost" | "time limit" | "shutdown" | "uncaught exception";
 }

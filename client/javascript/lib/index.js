@@ -14,6 +14,7 @@ export {
   NotFound,
   OutcomeUnknown,
   Refused,
+  ResultDropped,
   ResultsGone,
   Retry,
   Snooze,

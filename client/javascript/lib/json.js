@@ -7,18 +7,20 @@ export function isPlain(value) {
   return kind === null || (Object.getPrototypeOf(kind) === null && Object.hasOwn(kind, "isPrototypeOf"));
 }
 
-// Describes a value that is not JSON, with its usual conversion.
+// Describes a value that is not JSON, with its usual conversion. It omits the contents, which may be a secret.
 function describe(value) {
-  if (typeof value === "bigint") return `${value}n, a BigInt; convert it with String()`;
-  if (typeof value === "function") return "a function";
+  if (typeof value === "bigint") return "a BigInt; convert it with String()";
+  if (typeof value === "function" || typeof value === "symbol") return `a ${typeof value}`;
   if (typeof value !== "object") return String(value);
   return `a ${(value.constructor || Object).name}${value.toISOString ? "; convert it with toISOString()" : ""}`;
 }
 
+const notJson = (path, what) => Object.assign(new TypeError(`${path} is not JSON serializable: it is ${what}`), {what});
+
 // Throws TypeError if the value cannot be represented in JSON.
 export function check(value, path, parents = []) {
   if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
-  if (parents.includes(value)) throw new TypeError(`${path} is not JSON serializable: it contains itself`);
+  if (parents.includes(value)) throw notJson(path, "a value that contains itself");
   if (Array.isArray(value) || isPlain(value)) {
     parents.push(value);
     if (Array.isArray(value)) value.forEach((item, i) => check(item, `${path}[${i}]`, parents));
@@ -26,7 +28,7 @@ export function check(value, path, parents = []) {
     parents.pop();
     return;
   }
-  throw new TypeError(`${path} is not JSON serializable: it is ${describe(value)}`);
+  throw notJson(path, describe(value));
 }
 
 // Encodes a value as JSON. The cluster cannot store a lone surrogate, which `text.slice(0, 20)` can leave behind, so

@@ -15,7 +15,7 @@ export class Management {
   async declare(declaration, options = {}) {
     const all = {...declaration, ...options};
     if (declaration && declaration.dryRun) all.dryRun = declaration.dryRun;
-    return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, all)).changes || [];
+    return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, {signal: all.signal})).changes || [];
   }
 
   jobs(filter = {}, ...extra) {
@@ -26,7 +26,7 @@ export class Management {
   async find(options) {
     const query = {key: nonempty("unique", options.unique), queue: options.queue || ""};
     checkNames(options, ["unique", "queue", "signal"], "find");
-    return (await this.request("GET", "/v1/unique", undefined, query, options)).job;
+    return (await this.request("GET", "/v1/unique", undefined, query, {signal: options.signal})).job;
   }
 
   async queue(name, options) {
@@ -38,13 +38,12 @@ export class Management {
     return rows(this, "/v1/queues", {whole: true}, options);
   }
 
-  async pauseQueue(name, options = {}) {
-    checkNames(options, ["reason", "signal"], "pauseQueue");
-    await this.request("POST", pathOf("queues", name, "/pause"), {reason: options.reason}, undefined, options);
+  async pauseQueue(name, options) {
+    const {reason, signal} = checkNames(options, ["reason", "signal"], "pauseQueue");
+    await this.request("POST", pathOf("queues", name, "/pause"), {reason}, undefined, {signal});
   }
 
-  async resumeQueue(name, options = {}) {
-    checkNames(options, ["signal"], "resumeQueue");
+  async resumeQueue(name, options) {
     await this.request("POST", pathOf("queues", name, "/resume"), undefined, undefined, options);
   }
 
@@ -52,18 +51,15 @@ export class Management {
     return rows(this, "/v1/schedules", {}, options);
   }
 
-  async pauseSchedule(name, options = {}) {
-    checkNames(options, ["signal"], "pauseSchedule");
+  async pauseSchedule(name, options) {
     await this.request("POST", pathOf("schedules", name, "/pause"), undefined, undefined, options);
   }
 
-  async resumeSchedule(name, options = {}) {
-    checkNames(options, ["signal"], "resumeSchedule");
+  async resumeSchedule(name, options) {
     await this.request("POST", pathOf("schedules", name, "/resume"), undefined, undefined, options);
   }
 
-  async deleteSchedule(name, options = {}) {
-    checkNames(options, ["signal"], "deleteSchedule");
+  async deleteSchedule(name, options) {
     await this.request("DELETE", pathOf("schedules", name), undefined, undefined, options).catch(ignoreNotFound);
   }
 

@@ -4,13 +4,23 @@
 import {spawn} from "node:child_process";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
+import {saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
 import {executorProgram} from "./executor_program.js";
 import {helperVariables} from "./keeper.js";
 import {handlerOptions} from "./node_options.js";
+import {checkNames} from "./options.js";
 import {shared} from "./shared.js";
 import {descendantsOf, kill, killSession} from "./subprocesses.js";
 
-const checkpointMethods = ["load", "save", "beginStep", "finishStep", "abandonStep"];
+// Returns the functions that a thread or process can call. Its steps and saves are never part of a transaction.
+const servicesOf = (lease) => ({
+  pages: (cursor, options) => checkNames(options, ["partial"], "before") && lease.fetchBefore(cursor),
+  load: () => lease.checkpoint.load(),
+  save: (value, options) => saveOptionsOf(options) && lease.checkpoint.save(value),
+  beginStep: (name, options) => stepOptionsOf(options) && lease.checkpoint.beginStep(name),
+  finishStep: (...given) => lease.checkpoint.finishStep(...given),
+  abandonStep: (...given) => lease.checkpoint.abandonStep(...given),
+});
 
 // Rebuilds an error, with its causes, from the copy that a thread or process sent.
 function errorOf({cause, errors, ...fields}) {
@@ -57,14 +67,13 @@ class Executor {
   }
 
   // Resolves to {value}, or to {dropped} with an explanation if the return value cannot be sent. Rejects if the handler
-  // throws or its thread or process exits. pages(cursor) fetches upstream results.
-  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta, signal, progress}, {pages, stopping, isLast}) {
+  // throws or its thread or process exits.
+  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta, progress}, {stopping, isLast}) {
     const {runner} = this;
     const job = {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta};
-    const {token, cluster, checkpoint, restartLimit} = shared.attempts.getStore();
+    const lease = shared.attempts.getStore();
+    const {token, cluster, restartLimit, handlerSignal: signal} = lease;
     const {testNodes, testAddresses} = shared;
-    const services = {pages};
-    for (const name of checkpointMethods) services[name] = (...given) => checkpoint[name](...given);
     return new Promise((resolve, reject) => {
       const stop = () => this.end();
       const done = (settle, value) => {
@@ -75,7 +84,8 @@ class Executor {
       const onFields = (fields) => {
         if (fields.progress) progress(...fields.progress);
         else if (fields.started) restartLimit();
-        else if (fields.request) this._serve(fields, services);
+        else if (fields.request) this._serve(fields, servicesOf(lease));
+        else if (fields.uncaught) lease.onUncaught(errorOf(fields.uncaught));
         else if (fields.error) done(reject, errorOf(fields.error));
         else if (fields.dropped || "value" in fields) done(resolve, fields);
       };
@@ -122,7 +132,7 @@ export class Executors {
     Object.assign(this, {callbacks, maxJobsPerThread, idle: [], busy: new Set(), stopping: new Int32Array(new SharedArrayBuffer(4))});
   }
 
-  async run(url, wantsProcess, args, job, pages) {
+  async run(url, wantsProcess, args, job) {
     const asProcess = wantsProcess || Boolean(process.versions.bun); // Bun 1.3 can crash when a thread exits
     const at = asProcess ? -1 : this.idle.findIndex((one) => one.alive && one.module === url.href);
     // An executor outlives the attempt that starts it, so its events must not belong to that attempt.
@@ -132,7 +142,7 @@ export class Executors {
     executor.jobs += 1;
     const isLast = asProcess || executor.jobs >= this.maxJobsPerThread;
     try {
-      return await executor.run(args, job, {pages, stopping: this.stopping, isLast});
+      return await executor.run(args, job, {stopping: this.stopping, isLast});
     } finally {
       this.busy.delete(executor);
       if (isLast) executor.end();

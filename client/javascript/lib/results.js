@@ -1,11 +1,19 @@
 // Paginated job outcomes: a job's upstream results, or the results of a batch.
-import {ResultsGone} from "./errors.js";
+import {ResultDropped, ResultsGone} from "./errors.js";
+import {checkNames} from "./options.js";
+import {droppedCause} from "./outcome.js";
 import {payload} from "./typed.js";
 
 const pageJobs = 1000; // a node returns fewer jobs per page if the results are large
 
+// Makes a dropped result throw when it is read. It is not enumerable, so the outcome can still be printed and compared.
+const guarded = (outcome) => (outcome.dropped ? Object.defineProperty(outcome, "result", {configurable: true, get() {
+  throw new ResultDropped(outcome.dropped);
+}}) : outcome);
+
 // Returns a Results object that fetches pages with `ask(cursor)`.
-export async function paged(ask, {partial = false} = {}) {
+export async function paged(ask, options) {
+  const {partial} = checkNames(options, ["partial"], "before");
   const first = await ask(null);
   const results = {
     state: first.batch && first.batch.state,
@@ -19,7 +27,7 @@ export async function paged(ask, {partial = false} = {}) {
           results.gone = page.gone;
           if (page.missing && !partial) throw new ResultsGone(page.missing);
         }
-        yield* page.outcomes;
+        yield* page.outcomes.map(guarded);
         if (page.cursor === null) return;
       }
     },
@@ -27,10 +35,13 @@ export async function paged(ask, {partial = false} = {}) {
   return results;
 }
 
-function outcomeOf(job) {
-  const {id, worker, state, errors} = job;
-  const error = errors.length > 0 && state !== "completed" ? errors[errors.length - 1].reason : undefined;
-  return {id, worker, state, result: payload(job, "result"), error};
+// Returns the outcome in a job's record. If the result was dropped, `dropped` has the error message instead.
+export function outcomeOf(job) {
+  const {id, worker, state, errors = []} = job;
+  const result = payload(job, "result");
+  const cause = droppedCause(result);
+  if (cause !== undefined) return {id, worker, state, dropped: `job ${id} has completed, but its result was dropped: ${cause}`};
+  return {id, worker, state, result, error: errors.length > 0 && state !== "completed" ? errors.at(-1).reason : undefined};
 }
 
 function missingOf({kind, gone}) {

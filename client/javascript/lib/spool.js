@@ -76,11 +76,11 @@ async function synced(name, flags, mode, does) {
 
 // A spool directory that a relay forwards to the cluster. Use it directly to avoid waiting for a distant cluster.
 export class Spool {
-  constructor(folder) {
+  constructor(folder, setting = "spool") {
     try {
       fs.accessSync(path.join(folder, "."), fs.constants.W_OK | fs.constants.X_OK);
     } catch (error) {
-      throw new Invalid(`spool: ${folder} is not a writable directory (${error.code}); kathikon relay --spool creates it`, {field: "spool"});
+      throw new Invalid(`${setting}: ${folder} is not a writable directory (${error.code}); kathikon relay --spool creates it`, {field: "spool"});
     }
     this.folder = folder;
   }

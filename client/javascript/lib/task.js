@@ -1,7 +1,7 @@
 // Task definitions, which can name their client. index.d.ts is the API reference.
 import {Client} from "./client.js";
-import {DefinedJob, laterBody, taskClient} from "./job.js";
-import {warnIgnored} from "./options.js";
+import {DefinedJob, bodyOf, taskClient} from "./job.js";
+import {wrongType} from "./options.js";
 
 let defaultClient; // created on first use, because a program can load its environment after it has defined its tasks
 
@@ -14,10 +14,11 @@ class Task extends DefinedJob {
 
 export function defineJob(name, given, extra) {
   if (typeof given === "function" || typeof extra === "function") {
-    warnIgnored(`${name}: defineJob() does not take a handler; register it with worker.handle(task, handler)`);
+    throw new TypeError(`${name}: defineJob() does not take a handler; register it with worker.handle(task, handler)`);
   }
+  if (given && typeof given !== "object") throw wrongType("the task options", "an object", given);
   const {client, ...options} = given || {};
-  laterBody({worker: name, ...options}); // validates the options early
+  bodyOf({worker: name, ...options}); // validates the options early
   if (client === undefined) return new Task(name, options);
   if (!client || !client.transport) throw new TypeError(`${name}: client must be a Client, such as new Client({url})`);
   client.transport.settings.isNamedByTask = true;

@@ -1,7 +1,8 @@
 // Tests steps, checkpoints and the options for groups and expiry, without a cluster.
 import assert from "node:assert/strict";
 import {test} from "node:test";
-import {Client, defineJob} from "kathikon";
+import {setImmediate} from "node:timers/promises";
+import {Client, Snooze, defineJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode} from "./fake_node.mjs";
@@ -21,7 +22,7 @@ test("options for groups and expiry become the API's fields", () => {
     worker: "w", args: {}, group: "acme", group_limit: 2, group_ordered: false, group_rate_count: 5, group_rate_period_ms: 1000, expires_in_ms: 1, expires_at_ms: 7,
   });
   assert.deepEqual(laterBody({worker: "w", group: null, groupRate: null}), {worker: "w", args: {}});
-  const invalid = [[{group: 7}, /must be a string/], [{groupRate: [5, 1]}, /such as {count/], [{groupRate: {count: 5, period: 1}}, /periodMs\?/], [{expiresIn: 5}, /expiresInMs\?/]];
+  const invalid = [[{group: 7}, /must be a string/], [{groupRate: [5, 1]}, /such as {count/], [{groupRate: {count: 5, period: 1}}, /"periodMs"\?/], [{expiresIn: 5}, /"expiresInMs"\?/]];
   for (const [given, why] of invalid) assert.throws(() => defineJob("w", given), why);
 });
 
@@ -100,13 +101,76 @@ test("a hook's next call cannot start a step that is still running", async (t) =
   });
 });
 
-test("a step that returns after a shutdown has stopped its handler logs a warning", async (t) => {
-  const {lease, job} = await attemptOf(t);
-  const logged = [];
-  lease.pool.logJob = (text, level) => logged.push(`${level}: ${text}`);
-  await job.step("whole", () => 1);
-  await job.step("cut", () => void lease.stop("shutdown"));
-  assert.match(logged.join("\n"), /^warning: .*step "cut" ended after .*shutdown.*$/);
+test("a stop leaves unsaved only the steps whose own work it could reach", async (t) => {
+  const {lease, job} = await attemptOf(t, () => [200, {jobs: [], cursor: null}]);
+  const {signal} = job;
+  signal.throwIfAborted();
+  const uses = {
+    deaf: () => undefined,
+    upstream: () => job.before(),
+    property: () => job.signal,
+    listener: () => setImmediate(null, {signal}),
+    poll: () => signal.aborted,
+    nested: () => job.step("inner", () => signal.throwIfAborted()),
+  };
+  let begun = 0, go;
+  const gate = new Promise((resolve) => (go = resolve));
+  const results = await Promise.all(Object.entries(uses).map(([name, use]) => job.step(name, async () => {
+    await use();
+    if (++begun === Object.keys(uses).length) go(lease.stop("cancelled"));
+    return gate.then(() => name);
+  })));
+  assert.deepEqual(results, Object.keys(uses));
+  await job.step("refund", () => signal.reason.message, {cleanup: true});
+  assert.deepEqual(await job.loadCheckpoint(), {deaf: "deaf", upstream: "upstream", inner: null, refund: "cancelled"});
+});
+
+test("a stop decides the outcome only if it has reached the handler before the handler returned", async (t) => {
+  const verbOf = async (handler, hooks) => {
+    const {lease, job} = await attemptOf(t);
+    const stop = () => void lease.stop("shutdown");
+    return (await new Worker(hooks && hooks(stop))._attempt({handler: () => handler(job, stop)}, {}, job)).outcome[0];
+  };
+  assert.equal(await verbOf((job, stop) => stop() || job.stopping), "complete");
+  assert.equal(await verbOf((job, stop) => job.signal && stop()), "release");
+  assert.equal(await verbOf((job, stop) => stop() || job.step("late", assert.fail).catch(String)), "release");
+  assert.equal(await verbOf((job) => job.signal.aborted, (stop) => ({transaction: (job, next) => next().then(stop)})), "complete");
+});
+
+test("a hook that omits return neither repeats a successful job nor hides a failure", async (t) => {
+  for (const name of ["around", "transaction"]) {
+    const run = async (hook, handler) => (await new Worker({[name]: hook})._attempt({handler}, {}, (await attemptOf(t)).job)).outcome;
+    assert.deepEqual(await run((job, next) => void next(), () => setImmediate(7)), ["complete", {result: 7}]);
+    assert.match((await run((job, next) => void next(), () => setImmediate().then(() => assert.fail("declined"))))[1].reason, /declined/);
+    let calls = 0, late;
+    assert.deepEqual(await run((job, next) => void next().catch(next), () => setImmediate().then(() => calls++ || assert.fail())), ["complete", {result: 1}]);
+    assert.match((await run((job, next) => void (late = next), assert.fail))[1].reason, /did not call next/);
+    await assert.rejects(late(), /after it had returned/);
+  }
+});
+
+test("a save in a transaction follows the commit, and a snooze that would lose it forever is final", async (t) => {
+  const run = async (options, error, stopping = false) => {
+    const {lease, job, requests} = await attemptOf(t);
+    lease.pool.stopping = stopping;
+    const handler = () => job.saveCheckpoint(1, options).then(() => error && Promise.reject(error));
+    const end = await new Worker({transaction: (attempt, next) => next()})._attempt({handler}, {}, job);
+    const [verb, {reason, permanent}] = {...end, ...lease.judge(end)}.outcome;
+    return [permanent ? /external/.exec(reason)[0] : verb, requests.length];
+  };
+  assert.deepEqual([await run(), await run({}, new Error())], [["complete", 1], ["fail", 0]]);
+  const snooze = new Snooze(1);
+  assert.deepEqual([await run({}, snooze), await run({}, snooze, true)], [["external", 0], ["snooze", 0]]);
+  assert.deepEqual([await run({external: true}, snooze), await run({external: false}, snooze)], [["snooze", 1], ["snooze", 0]]);
+});
+
+test("steps see a save that waits for the commit, and an external step neither commits nor loses to it", async (t) => {
+  const {lease, job, requests} = await attemptOf(t, () => [200, {checkpoint: {old: 1}}]);
+  await lease.transact((next) => next(), async () => {
+    await job.saveCheckpoint({page: 2});
+    assert.equal(await job.step("old", () => 3, {external: true}), 3);
+  });
+  assert.deepEqual(requests.map(({body}) => body.checkpoint).filter(Boolean), [{old: 3}, {page: 2, old: 3}]);
 });
 
 test("middleware can copy a running job or replace its signal", () => {

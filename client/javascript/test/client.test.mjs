@@ -213,9 +213,9 @@ test("a job has its id before it is sent, made of its key if it has one", () => 
 });
 
 test("options go in the words of the API, and a mistyped one is refused", () => {
-  const job = newJob("w", {n: 1}, {queue: "q", delayMs: 5, at: new Date(7), unique: "u", key: "k", maxAttempts: undefined});
+  const job = newJob("w", {n: 1}, {queue: "q", delayMs: 5, at: new Date(7), unique: "u", maxAttempts: undefined});
   assert.deepEqual(laterBody(job), {worker: "w", queue: "q", schedule_in_ms: 5, schedule_at_ms: 7, unique_key: "u", args: {n: 1}});
-  assert.throws(() => laterBody(newJob("w", {}, {maxAttemps: 3})), /maxAttemps is not a job option/);
+  assert.throws(() => laterBody(newJob("w", {}, {maxAttemps: 3})), /unknown option "maxAttemps"; did you mean "maxAttempts"\?/);
 });
 
 test("a time or number that means one thing is taken, and another is refused with its cure", () => {
@@ -392,44 +392,42 @@ test("refusals are thrown at once", async (t) => {
 });
 
 test("errors say what becomes of a job", () => {
-  const {signal} = new AbortController();
-  const forGood = (error) => ofError(error, signal, [RangeError]);
+  const forGood = (error) => ofError(error, null, [RangeError]);
   assert.deepEqual(forGood(new Retry("busy", {afterMs: 5})), ["fail", {reason: "busy", retry_in_ms: 5}]);
   assert.deepEqual(forGood(new Snooze(0)), ["snooze", {delay_ms: 1}]);
   assert.deepEqual(forGood(new Discard("gone")), ["fail", {reason: "gone", permanent: true}]);
   assert.equal(forGood(new RangeError("x"))[1].permanent, true);
   assert.match(forGood(new TypeError("Müller"))[1].reason, /^TypeError: Müller\n +at .*client\.test\.mjs/);
   assert.ok(Buffer.byteLength(forGood(new Error("ü".repeat(5000)))[1].reason) <= 4096);
-  const stopped = new AbortController();
-  stopped.abort(new Stopped("shutdown"));
-  assert.deepEqual(ofError(stopped.signal.reason, stopped.signal), ["release", {}]);
+  const stopped = new Stopped("shutdown");
+  assert.deepEqual(ofError(stopped, stopped), ["release", {}]);
 });
 
 test("a result that cannot be stored is dropped, and the job completes", () => {
   const cyclic = {};
   cyclic.self = cyclic;
-  for (const [value, why] of [[new Date(), /it is a Date/], ["x".repeat(65535), /65537 bytes.*65536/], [cyclic, /self.*contains itself/]]) {
-    let warning;
-    assert.deepEqual(ofResult(value, (text) => (warning = text)), ["complete", {}]);
-    assert.match(warning, why);
-  }
+  const unreadable = Object.defineProperty({}, "a", {enumerable: true, get: () => assert.fail("s3cret")});
+  for (const [value, cause] of [
+    [{s3cret: 4711n}, "the result is not JSON: it has a BigInt; convert it with String()"],
+    ["x".repeat(65535), "the result has 65537 bytes, but the limit is 65536"],
+    [cyclic, "the result is not JSON: it has a value that contains itself"],
+    [unreadable, "the result is not JSON: it has a part that cannot be read"],
+  ]) assert.deepEqual(ofResult(value), ["complete", {result: {kathikon_dropped_result: cause}}]);
   assert.deepEqual(ofResult(), ["complete", {}]);
-  assert.deepEqual(ofResult(runInNewContext("({a: [1]})"), assert.fail), ["complete", {result: {a: [1]}}]);
+  assert.deepEqual(ofResult(runInNewContext("({a: [1]})")), ["complete", {result: {a: [1]}}]);
 });
 
 test("delays are clamped to the cluster's limits", () => {
-  const {signal} = new AbortController();
   const tenYears = 315360000000;
-  assert.deepEqual([-2, Infinity].map((ms) => ofError(new Snooze(ms), signal)[1].delay_ms), [1, tenYears]);
-  assert.deepEqual([-2, 1e300].map((afterMs) => ofError(new Retry("", {afterMs}), signal)[1].retry_in_ms), [0, tenYears]);
+  assert.deepEqual([-2, Infinity].map((ms) => ofError(new Snooze(ms))[1].delay_ms), [1, tenYears]);
+  assert.deepEqual([-2, 1e300].map((afterMs) => ofError(new Retry("", {afterMs}))[1].retry_in_ms), [0, tenYears]);
   assert.equal(delayed(["fail", {}], () => 2 ** 60)[1].retry_in_ms, tenYears);
-  assert.match(ofError(new Snooze(NaN), signal)[1].reason, /^Snooze: snoozed for NaN ms/);
+  assert.match(ofError(new Snooze(NaN))[1].reason, /^Snooze: snoozed for NaN ms/);
   assert.equal(laterBody({worker: "w", delayMs: -5}).schedule_in_ms, 0);
 });
 
 test("a reason includes causes and group members, and is bounded", () => {
-  const {signal} = new AbortController();
-  const reason = (error) => ofError(error, signal)[1].reason;
+  const reason = (error) => ofError(error)[1].reason;
   const heads = (error) => reason(error).split("\n").filter((line) => !line.startsWith(" "));
   const inner = new RangeError("inner");
   const outer = new Error("outer", {cause: Object.assign(new Error("group"), {errors: [inner, {status: 503}]})});
@@ -447,36 +445,37 @@ test("a reason includes causes and group members, and is bounded", () => {
   assert.match(reason(new Proxy({}, {get: assert.fail})), /cannot be formatted/);
 });
 
-test("an ignored option causes one warning with advice, and the warnings are bounded", async () => {
-  assert.throws(() => new Worker({around: {}}), /around must be a function/);
-  const client = new Client();
+test("an unknown, invalid or unusable option throws before anything is stored", () => recorded(async (jobs) => {
+  const client = new Client(), batch = await client.batch(), job = await client.enqueue("w");
   const handle = (options) => () => new Worker().handle("w", () => 1, options);
-  const {emitWarning} = process;
-  const warnings = [];
-  process.emitWarning = (text) => warnings.push(text);
-  try {
-    for (const [call, why] of [
-      [() => new Client({timeout: 5}), /timeout is not a client option; did you mean timeoutMs\?/],
-      [() => new Client("shop"), /must be an object/],
-      [() => client.enqueueMany([], {queue: "mail"}), /queue is not a bulk enqueue option/],
-      [() => new Worker({queue: "mail"}), /did you mean queues\?/],
-      [handle({backoff: [1]}), /did you mean backoffMs/],
-      [handle({backoffMs: [1, "soon"]}), /backoffMs must be an array/],
-      [handle({discardOn: Error}), /discardOn must be an array/],
-      [() => recorded(() => client.batch({than: {worker: "w"}})), /did you mean then\?/],
-      [() => recorded(() => client.schedule("s", "* * * * *", {worker: "w"}, {timezone: "UTC"})), /timezone is not a schedule option; valid options: zone/],
-    ]) {
-      await call();
-      await call();
-      assert.equal(warnings.length, 1, String(why));
-      assert.match(warnings.pop(), why);
-    }
-    for (let i = 0; i < 200; i++) await client.enqueueMany([], {[`option${i}`]: 1});
-    assert.ok(warnings.length <= 100);
-  } finally {
-    process.emitWarning = emitWarning;
-  }
-});
+  for (const [call, why] of [
+    [() => new Worker({around: {}}), /around must be a function/],
+    [() => new Client({timeout: 5}), /unknown option "timeout"; did you mean "timeoutMs"\?/],
+    [() => new Client("shop"), /must be an object/],
+    [() => client.enqueue("w", {}, "mail"), /must be an object/],
+    [() => client.enqueue(newJob("w"), {qeue: "mail"}), /did you mean "queue"\?/],
+    [() => client.enqueue("w", {}, {key: ""}), /key must be 1 to 255 bytes/],
+    [() => client.enqueueMany([newJob("w")], {queue: "mail"}), /unknown option "queue"/],
+    [() => new Worker({queue: "mail"}), /did you mean "queues"\?/],
+    [handle({backoff: [1]}), /did you mean "backoffMs"/],
+    [handle({backoffMs: [1, "soon"]}), /backoffMs is "soon"/],
+    [handle({backoffMs: 1000}), /backoffMs must be an array/],
+    [handle({discardOn: Error}), /discardOn must be an array/],
+    [() => new Retry("busy", {after: 5}), /did you mean "afterMs"/],
+    [() => new Retry("busy", {afterMs: "soon"}), /afterMs is "soon"/],
+    [() => client.batch({than: {worker: "w"}}), /did you mean "then"\?/],
+    [() => client.batch(() => undefined), /must be an object/],
+    [() => client.batch({then: newJob("w", {}, {key: "a"})}), /cannot have the option key/],
+    [() => client.schedule("s", "@daily", {worker: "w", id: "7".repeat(32)}), /cannot have the option id/],
+    [() => client.schedule("s", "@daily", {worker: "w"}, {timezone: "UTC"}), /did you mean "zone"/],
+    [() => job.result(5000), /must be an object/],
+    ...[job, batch].map((one) => [() => one.wait({timeout: 5}), /did you mean "timeoutMs"/]),
+    ...[job, batch].map((one) => [() => one.cancel({reason: "a"}), /unknown option "reason"/]),
+    [() => batch.results({partal: true}), /did you mean "partial"/],
+    [() => jobs.run(new Worker(), {twise: true}), /did you mean "twice"/],
+  ]) await assert.rejects(async () => call(), why);
+  assert.deepEqual([jobs.length, jobs.calls.length], [1, 1]);
+}));
 
 test("settings are parsed as in the other packages", () => {
   const found = settings({}, {KATHIKON_URL: ' "a:1; [::1]:2 b:80/"\r', KATHIKON_TIMEOUT: "'2 min'", KATHIKON_TOKEN: "'kth_a'"});

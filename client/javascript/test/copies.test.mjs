@@ -64,9 +64,10 @@ test("a task works with the other copy's client and worker", async (t) => {
   await assert.rejects(greet.enqueue({to: "Grace"}, {key: "one"}), (error) => error instanceof ours.Conflict);
 });
 
-test("a keyed batch stores the other copy's task once, and keeps the id of its built job", async () => {
-  const client = new theirs.Client(), built = ours.newJob("row");
-  const fill = async () => (await (await client.batch({key: "import"})).enqueue(ours.defineJob("row"), {})).outcome;
-  assert.deepEqual([await fill(), await fill()], ["new", "exists"]);
-  assert.equal((await (await client.batch({key: "built"})).enqueue(built)).id, built.id);
+test("a keyed batch stores the other copy's task and built job once", async () => {
+  const client = new theirs.Client();
+  for (const [key, given] of [["task", () => [ours.defineJob("row"), {}]], ["built", () => [{...ours.newJob("row")}]]]) {
+    const fill = async () => (await (await client.batch({key})).enqueue(...given())).outcome;
+    assert.deepEqual([await fill(), await fill()], ["new", "exists"]);
+  }
 });

@@ -14,17 +14,15 @@ after(() => server.stop());
 const run = (...args) => execFileSync(process.execPath, [fileURLToPath(new URL("./surviving.mjs", import.meta.url)), ...args],
   {env: {...process.env, KATHIKON_URL: server.url}, encoding: "utf8", timeout: hangMs});
 
-test("the worker names the job that may hang once for its task, and lets that job finish", () => {
-  const wanted = /^kathikon: job ID \(import\): .* may hang; .* timeLimitMs .*\ncompleted\n$/;
-  assert.match(run("exception", "Infinity", "uncaughtException"), wanted);
-  assert.match(run("rejection", "Infinity", "uncaughtException", "unhandledRejection"), wanted);
+test("a stray exception or a handled rejection repeats no job that succeeds", () => {
+  for (const fault of ["exception", "late"]) assert.equal(run(fault, "finishes", "uncaughtException"), "completed\n");
+  for (const event of ["uncaughtException", "unhandledRejection"]) assert.equal(run("rejection", "watches", event), "completed\n");
 });
 
-test("the warning does not ask for a time limit that the job already has", () => {
-  assert.match(run("exception", "3600000", "uncaughtException"), /^.* may hang until its time limit\ncompleted\n$/);
+test("an exception fails the attempt whose handler sees the stop", () => {
+  assert.equal(run("exception", "watches", "uncaughtException"), "uncaught exception\ndiscarded Error: no such file\n");
 });
 
-test("a job that has finished or failed cannot hang", () => {
-  assert.equal(run("late", "Infinity", "uncaughtException"), "completed\n");
-  assert.equal(run("rejection", "Infinity"), "discarded\n");
+test("without a listener, a rejection fails the attempt", () => {
+  assert.equal(run("rejection", "finishes"), "discarded Error: no such file\n");
 });

@@ -19,7 +19,7 @@ test("values that JSON would drop are rejected", () => recorded(async () => {
   assert.throws(() => client.jobs({queue: "mail", tag: undefined}), /tag must be/);
   await assert.rejects(client.declare({prefix: "a.", schedules: new Map([["b", {}]])}), /plain object/);
   await assert.rejects(client.declare({queues: {mail: {executingMax: NaN}}}), /executingMax/);
-  await assert.rejects(client.declare({}, {dry: true}), /not a declare option/);
+  await assert.rejects(client.declare({}, {dry: true}), /unknown option "dry"/);
 }));
 
 test("a bulk action rejects arguments instead of ignoring them", () => recorded(async (jobs) => {

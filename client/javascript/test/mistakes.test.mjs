@@ -1,6 +1,5 @@
 // Tests that the errors for common mistakes lead to their causes.
 import assert from "node:assert/strict";
-import process from "node:process";
 import {test} from "node:test";
 import {inspect} from "node:util";
 import {Client, defineJob} from "kathikon";
@@ -20,14 +19,12 @@ test("a wrong type names its argument", async (t) => {
   await assert.rejects(client.schedule("a", "* * * * *", "a"), /job must be an object/);
 });
 
-test("the habits of other queues get advice", (t) => {
-  const warnings = [];
-  t.mock.method(process, "emitWarning", (text) => warnings.push(text));
-  new Worker().handle(defineJob("a", () => 1), () => 1, {timeout: 5});
-  assert.match(warnings.join("\n"), /defineJob\(\) does not take a handler.*\n.*did you mean timeLimitMs/);
+test("the habits of other queues get advice", () => {
+  assert.throws(() => defineJob("a", () => 1), /defineJob\(\) does not take a handler/);
+  assert.throws(() => new Worker().handle("a", () => 1, {timeout: 5}), /did you mean "timeLimitMs"/);
   assert.throws(() => defineJob("a", {timeout: 5}), /pass timeLimitMs to worker.handle/);
   for (const name of ["rate", "rateLimit"]) assert.throws(() => defineJob("a", {[name]: 5}), /a rate limit is a queue setting/);
-  assert.throws(() => defineJob("a", {ttl: 5}), /not a job option; valid options/);
+  assert.throws(() => defineJob("a", {qeue: 5}), /unknown option "qeue"; did you mean "queue"\? Valid job options/);
   assert.match(inspect(findProblem({id: "order-7", args: {}})), /use the option key/);
 });
 

@@ -85,7 +85,7 @@ test("a transaction sees that a job fails, and its own failure counts", async (t
   for (const [name, reason] of [["bad", /in the middle/], ["late", /no commit/]]) {
     await assert.rejects((await client.enqueue(name, {}, once1)).result(soon), reason);
   }
-  assert.equal(await (await client.enqueue("odd", {}, once1)).result(soon), undefined);
+  await (await client.enqueue("odd", {}, once1)).wait(soon);
   assert.deepEqual(said, ["committed", "rolled back: in the middle", "committed"]);
 });
 
@@ -268,11 +268,11 @@ test("a handler module's causes, stray errors and unusable results are reported"
     const result = async (how) => (await client.enqueue(name, {how}, once1)).result(soon);
     await assert.rejects(result("cause"), /Error: outer[^]*Caused by: RangeError: inner/);
     await assert.rejects(result("stray"), /Error: stray/);
-    assert.equal(await result("function"), undefined);
+    await assert.rejects(result("function"), {name: "ResultDropped", message: /not JSON: it has a part that cannot be copied, such as a function$/});
     assert.equal(await result("message"), "after a message");
   }
   assert.equal(await (await client.enqueue("process", {how: "signals"}, once1)).result(soon), "survived");
-  assert.equal(lines.filter((line) => line.includes("completes without a result")).length, 2);
+  assert.equal(lines.filter((line) => line.includes("its result was dropped")).length, 2);
   for (const how of ["leave", "trigger"]) assert.equal(await (await client.enqueue("thread", {how}, once1)).result(soon), how);
   assert.match(lines.join("\n"), /after its attempt had ended: AssertionError: left behind/);
 });

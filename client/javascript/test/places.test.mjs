@@ -41,8 +41,8 @@ async function cancelJobs(t, {asProcess = false, script, lanes = 1}) {
     const job = new AbortController();
     const output = createReadStream(args.output);
     output.on("data", () => output.bytesRead >= lanes && job.abort(new Error("cancelled")));
-    const run = () => executors.run(handler, asProcess, args, {id: "1", signal: job.signal});
-    await Promise.all([assert.rejects(shared.attempts.run({}, run), /cancelled/), once(output, "end")]);
+    const run = () => executors.run(handler, asProcess, args, {id: "1"});
+    await Promise.all([assert.rejects(shared.attempts.run({handlerSignal: job.signal}, run), /cancelled/), once(output, "end")]);
   }
 }
 

@@ -5,10 +5,10 @@ import {setImmediate} from "node:timers/promises";
 import {Invalid, OutcomeUnknown} from "kathikon";
 import {now} from "../lib/clock.js";
 import {Pool} from "../lib/pool.js";
-import {WatchedSession} from "../lib/watched_session.js";
+import {WatchedSession, stoppingMs} from "../lib/watched_session.js";
 
 const ignore = () => undefined;
-const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, longLease: ignore, opened: ignore, tell: ignore, ...options});
+const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, opened: ignore, tell: ignore, ...options});
 
 // Runs a pool whose claims get these answers in turn, until none are left. A leading number sets the concurrency.
 async function claims(...answers) {
@@ -62,8 +62,10 @@ test("a rejected report never discards a job", async () => {
   const pool = poolOf({client: {transport: {call, settings: {nodes: []}}}});
   await pool.reporter.report("a", "1", ["complete", {result: 1}]);
   await pool.reporter.report("a", "1", ["snooze", {delay_ms: 1}]);
-  assert.deepEqual(sent[1], ["/v1/jobs/a/complete", {token: "1"}]);
+  assert.deepEqual(sent[1], ["/v1/jobs/a/complete", {token: "1", result: {kathikon_dropped_result: "the cluster rejected the result: too deep"}}]);
   assert.deepEqual(sent[3], ["/v1/jobs/a/fail", {token: "1", reason: "the cluster rejected the outcome: too deep"}]);
+  await pool.reporter.report("a", "1", ["complete", {result: sent[1][1].result}]);
+  assert.deepEqual(sent[5], ["/v1/jobs/a/complete", {token: "1"}]);
 });
 
 test("a stopped handler's job is released only after its pending save", async () => {
@@ -83,12 +85,38 @@ test("a stopped handler's job is released only after its pending save", async ()
   assert.deepEqual(events, ["PUT", "release"]);
 });
 
+// Runs a job past its time limit. Returns once its slot is free, with the reported reasons and a function that ends the handler.
+async function overdue() {
+  const reasons = [];
+  let end;
+  const run = () => new Promise((resolve) => (end = () => resolve({outcome: ["complete", {}]})));
+  const pool = poolOf({client: {transport: {settings: {nodes: []}}}, concurrency: 1, does: () => ({run, timeLimitMs: 1})});
+  pool.reporter.report = async (id, token, [, {reason}]) => reasons.push(reason);
+  const done = pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
+  await pool.until(() => pool.busy === 0);
+  await setImmediate();
+  assert.deepEqual([reasons, pool.held.size], [[], 1]);
+  return {pool, reasons, done, end};
+}
+
+test("after a time limit, the slot is free, and the attempt fails when the handler or the grace period ends", async () => {
+  for (const close of [({end}) => end(), ({pool}) => pool.end()]) {
+    const run = await overdue();
+    await Promise.all([close(run), run.done]);
+    assert.deepEqual(run.reasons, ["time limit"]);
+  }
+});
+
 test("the worker logs a time limit that the watchdog has enforced", () => {
   const lines = [];
   const transport = {call: async () => ({})};
   const pool = poolOf({client: {transport}, concurrency: 1, log: (text) => lines.push(text)});
-  const watched = new WatchedSession(transport, (fields) => pool.onWatchdogMessage(fields), () => 5000);
+  const watched = new WatchedSession(transport, (fields) => pool.onWatchdogMessage(fields), () => time);
+  let time = stoppingMs;
   Object.assign(watched, {beatAt: Infinity, controlPollAt: Infinity}).receive({limit: {id: "a", token: "1", at: 0}});
+  watched.tick();
+  assert.deepEqual(lines, []);
+  time += 1000;
   watched.tick();
   assert.match(lines.join(), /job a: its time limit passed while the event loop was blocked/);
 });

@@ -32,7 +32,7 @@ async function begin(t, options, handler, respond = () => undefined) {
     run.outcomes.push(...rows.map(({id}) => [id, path.split("/").pop()]));
     return [200, {jobs: rows.map(({id}) => ({id}))}];
   });
-  const log = (text, level) => level === "info" || text.includes("KATHIKON_SESSION_TTL_MS") || run.warnings.push(text);
+  const log = (text, level) => level === "info" || run.warnings.push(text);
   run.worker = new Worker({client: clientOf(t, [run.node]), graceMs: Infinity, log, ...options});
   run.worker.handle("w", (args, job) => run.started.push(job.id) && handler(job, run)).start();
   return run;

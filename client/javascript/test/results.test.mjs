@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import {after, before, test} from "node:test";
-import {Client, Discard, JobFailed, ResultsGone, TimeoutError} from "kathikon";
-import {node} from "kathikon/testing";
+import {inspect} from "node:util";
+import {Client, Discard, JobFailed, ResultDropped, ResultsGone, TimeoutError} from "kathikon";
+import {node, recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import sums from "./sums.mjs";
 
@@ -16,7 +17,7 @@ let there, worker;
 before(async () => {
   there = await node();
   worker = new Worker({client, log: () => undefined});
-  worker.handle("ping", ({n}) => n).handle("fail", () => Promise.reject(new Discard("no light")));
+  worker.handle("ping", ({n}) => n).handle("large", () => "x".repeat(70000)).handle("fail", () => Promise.reject(new Discard("no light")));
   worker.handle("function", sums).handle("thread", module).handle("process", module, {process: true}).start();
 });
 
@@ -90,6 +91,29 @@ test("the results of a batch are read page by page, and what is missing is told"
   await client.delete(failed[0].id);
   await assert.rejects(madeBy(batch), (error) => error instanceof ResultsGone && /missing jobs: 1\./.test(error.message));
   assert.deepEqual(await madeBy(batch, {partial: true}), all);
+});
+
+test("only reading a dropped result fails", async () => {
+  let job;
+  const batch = await client.batch({}, async (open) => (job = await open.enqueue("large")));
+  const message = `job ${job.id} has completed, but its result was dropped: the result has 70002 bytes, but the limit is 65536`;
+  await assert.rejects(job.result(soon), (error) => error instanceof ResultDropped && error.message === message);
+  assert.equal(await job.wait(soon), undefined);
+  const members = [];
+  for (const partial of [false, true]) for await (const member of await batch.results({partial})) members.push(member);
+  assert.deepEqual([members.length, members[0].state, members[0].error], [2, "completed", undefined]);
+  assert.deepEqual(members[0], members[1]);
+  for (const print of [inspect, JSON.stringify]) assert.ok(print(members[0]).includes(message));
+  assert.throws(() => members[0].result, {name: "ResultDropped", message});
+  for (const kind of kinds) {
+    await assert.rejects((await client.enqueue(kind, {}, {after: [job], maxAttempts: 1})).wait(soon), new RegExp(`JobFailed: .*ResultDropped: ${message}`));
+  }
+  await recorded(async (jobs) => {
+    await new Client().batch({then: {worker: "function"}}, (open) => open.enqueue("large"));
+    await assert.rejects(jobs.run(worker, {callbacks: true}), ResultDropped);
+  });
+  const n = {kathikon_dropped_result: "a", more: 1};
+  assert.deepEqual(await (await client.enqueue("ping", {n})).result(soon), n);
 });
 
 test("a batch that waits for a retry has not ended", async () => {

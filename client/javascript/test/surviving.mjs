@@ -1,7 +1,7 @@
-// The program for handled_errors.test.mjs. Usage: surviving.mjs FAULT TIME_LIMIT_MS [EVENT...]
+// The program for handled_errors.test.mjs. Usage: surviving.mjs FAULT finishes|watches [EVENT...]
 //
-// It runs two jobs whose callbacks fail twice, and listens for the events, as Next.js does. It prints the worker's warnings about
-// those jobs, and then the first job's state.
+// It runs a job whose callbacks fail twice, and listens for the events, as Next.js does. It prints the stop that a watching
+// handler has seen, and then the job's state and error.
 import {once} from "node:events";
 import process from "node:process";
 import {setImmediate} from "node:timers";
@@ -9,7 +9,7 @@ import {setImmediate as nextIteration} from "node:timers/promises";
 import {Client} from "kathikon";
 import {Worker} from "kathikon/worker";
 
-const [fault, limit, ...events] = process.argv.slice(2);
+const [fault, style, ...events] = process.argv.slice(2);
 for (const event of events) process.on(event, () => undefined);
 
 function fail() {
@@ -20,18 +20,18 @@ function fail() {
 async function main() {
   const client = new Client(), queue = `surviving-${process.pid}`;
   const job = await client.enqueue("import", {}, {queue, maxAttempts: 1});
-  const log = (text) => text.includes("may hang") && console.log(text.replace(job.id, "ID"));
-  const worker = new Worker({client, queues: [queue], log}).handle("import", async () => {
+  const worker = new Worker({client, queues: [queue], log: () => undefined}).handle("import", async (args, attempt) => {
     if (fault === "late") return void once(worker, "completed").then(() => setImmediate(fail));
     for (let iteration = 0; iteration < 5; iteration++) {
       if (iteration < 2) setImmediate(fail);
       await nextIteration();
     }
-  }, {timeLimitMs: Number(limit)}).start();
+    if (style === "watches" && attempt.signal.aborted) console.log(attempt.signal.reason.message);
+  }).start();
 
   await job.result().catch(() => undefined);
-  await (await client.enqueue("import", {}, {queue, maxAttempts: 1})).result().catch(() => undefined);
   await worker.end();
-  console.log((await client.get(job.id)).state);
+  const {state, errors} = await client.get(job.id);
+  console.log(state, ...errors.map(({reason}) => reason.split("\n")[0]));
 }
 main();

@@ -270,12 +270,14 @@ test("a worker that cannot start exits with an error", () => {
 test("a generator function fails its job, because its body never runs", async () => {
   const module = new URL("data:text/javascript,export default function* () {}");
   const other = new Worker({client, queues: ["generators"], log: () => undefined});
-  other.handle("inline", async function* () {}).handle("module", module).start();
+  other.handle("inline", async function* () {}).handle("module", module).handle("wrapped", () => (function* () {})());
+  other.handle("iterator", () => [1].values()).start();
   try {
-    for (const name of ["inline", "module"]) {
+    for (const name of ["inline", "module", "wrapped"]) {
       const job = await client.enqueue(name, {}, {queue: "generators", maxAttempts: 1});
       await assert.rejects(job.result({timeoutMs: 30000 * factor}), /the handler is a generator function/);
     }
+    await (await client.enqueue("iterator", {}, {queue: "generators", maxAttempts: 1})).wait({timeoutMs: 30000 * factor});
   } finally {
     await other.end();
   }

@@ -24,8 +24,8 @@ const handlerModule = pathToFileURL(process.env.INVOICE_MODULE);
 const crash = () => new Promise(() => setTimeout(() => JSON.parse("an uncaught exception")));
 
 export const worker = new Worker({queues: ["default", "maintenance"], graceMs: 600000})
-  .handle("confirm", ({name}) => confirmOrder(name), {timeLimitMs: 600000})
-  .handle("crash", crash, {timeLimitMs: 1000})
+  .handle("confirm", ({name}) => confirmOrder(name))
+  .handle("crash", crash)
   .handle("thread", handlerModule)
   .handle("process", handlerModule, {process: true});
 JAVASCRIPT
@@ -89,13 +89,13 @@ manual_signals() {
   NEXT_MANUAL_SIG_HANDLE=true finishes_modules TERM 0
 }
 
-# Next.js handles the exception, so only the time limit ends the attempt.
+# Next.js handles the exception, and the worker fails the attempt that hangs.
 uncaught_exception() {
   local id
   start_next
   id=$("$kathikon" enqueue crash --args '{}' --max-attempts 1) || return 1
   unless_hung "$kathikon" wait "$id"
-  "$kathikon" show "$id" --json | jq -e '.errors[0].reason | test("time limit")' && exits_after TERM 143
+  "$kathikon" show "$id" --json | jq -e '.errors[0].reason | test("SyntaxError")' && exits_after TERM 143
 }
 
 worker_that_cannot_start() {

@@ -68,8 +68,9 @@ await charge.enqueue({euros: 5});
 // @ts-expect-error: only a task can name a client
 await charge.enqueue({cents: 5}, {client});
 
-// A call clears a task's default with `null!`, because a wider parameter type would break the programs below.
-await charge.enqueue({cents: 5}, {queue: null!});
+// A call clears a task's default with null, and a fake can still store its options as Options.
+await (await charge.enqueue({cents: 5}, {queue: null, priority: undefined})).wait({timeoutMs: 5});
+await client.enqueue({worker: charge}, {key: "charge-7"});
 const sent: Array<Options | NewJob | Declaration | undefined> = [];
 export const fake: Pick<Client, "schedule" | "declare"> = {
   async schedule(_name, _cron, job) { sent.push(job); },

@@ -4,7 +4,7 @@ import {AsyncLocalStorage} from "node:async_hooks";
 import dns from "node:dns";
 import process from "node:process";
 import {createInterface} from "node:readline";
-import {Client, Invalid, OutcomeUnknown, newJob} from "../../../../client/javascript/lib/index.js";
+import {Client, Invalid, JobFailed, OutcomeUnknown, ResultDropped, defineJob, newJob} from "../../../../client/javascript/lib/index.js";
 
 const resolver = new dns.Resolver();
 resolver.setServers([`127.0.0.1:${process.env.DNS_PORT}`]);
@@ -19,7 +19,8 @@ globalThis[Symbol.for("opentelemetry.js.api.1")] = {
 
 function optionOf([key, value]) {
   const name = key.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
-  if (["lease", "delay", "expiresIn"].includes(name)) return [`${name}Ms`, value * 1000];
+  if (value === "undefined") return [name, undefined];
+  if (["lease", "delay", "expiresIn"].includes(name)) return [`${name}Ms`, value === null ? null : value * 1000];
   if (["at", "expiresAt"].includes(name)) return [name, new Date(value * 1000)];
   if (name === "groupRate") return [name, {count: value[0], periodMs: value[1] * 1000}];
   return [name, name === "uniqueUntil" && typeof value === "number" ? value * 1000 : value];
@@ -43,7 +44,22 @@ function settingOf([name, value]) {
   return /^lease|^backoff_|_for$/.test(name) ? [`${camel(name)}Ms`, value && value * 1000] : [camel(name), value];
 }
 
+async function submit(client, {id, ...given}) {
+  const {defaults, options, copy, beside} = mapEntries(given, ([key, some]) => [key, mapEntries(some, optionOf)]);
+  const job = newJob(defineJob("t", defaults), {}, {...options, id});
+  return (await client.enqueue({...job, ...copy}, beside)).id;
+}
+
+async function results(client, {endless, ids, queue}) {
+  for (const id of endless) client.wait(id).catch(console.error);
+  const [values] = await Promise.all([Promise.all(ids.map((id) => client.result(id))), client.enqueue("t", {}, {queue})]);
+  return values;
+}
+
 async function manage(client, call, {name, ...given}) {
+  if (call === "submit") return submit(client, given);
+  if (call === "results") return results(client, given);
+  if (call === "wait") return client.wait(given.id);
   if (call === "result") return client.result(given.id).catch((error) => (error.status === 401 ? "refused" : Promise.reject(error)));
   if (call === "declare") {
     const schedules = mapEntries(given.schedules, ([key, rule]) => [key, {...mapEntries(rule, optionOf), job: newJob("t")}]);
@@ -63,8 +79,9 @@ async function manage(client, call, {name, ...given}) {
 
 async function respond(client, command) {
   if (!command.call) return traceHeaders.run(command.trace, () => outcome(client, command));
-  const describe = (error) => (error instanceof Invalid || error instanceof TypeError ? `invalid: ${error.message}` : String(error));
-  return JSON.stringify(await manage(client, camel(command.call), command.with).catch(describe));
+  const kinds = [[Invalid, "invalid"], [TypeError, "invalid"], [ResultDropped, "dropped"], [JobFailed, "failed"]];
+  const describe = (error) => `${kinds.find(([kind]) => error instanceof kind)?.[1] || error.name}: ${error.message}`;
+  return JSON.stringify((await manage(client, camel(command.call), command.with).catch(describe)) ?? null);
 }
 
 async function main() {

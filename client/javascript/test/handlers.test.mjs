@@ -1,0 +1,38 @@
+// Tests several registrations of one task, against a real node.
+import assert from "node:assert/strict";
+import {after, before, test} from "node:test";
+import {defineJob} from "kathikon";
+import {node} from "kathikon/testing";
+import {Worker} from "kathikon/worker";
+import {hangMs} from "./fake_node.mjs";
+
+let server;
+before(async () => (server = await node()));
+after(() => server.stop());
+
+const [email, sms] = ["email", "sms"].map((queue) => defineJob("send", {queue, maxAttempts: 1}));
+const resultOf = async (task) => (await task.enqueue({})).result({timeoutMs: hangMs});
+const returning = (value) => () => value;
+
+test("a worker with two different handlers for a task does not start", async () => {
+  for (const [one, other, task] of [[() => 1, () => 2, email], [returning(1), returning(2), sms], [new URL("file:///a.js"), new URL("file:///b.js"), email]]) {
+    await assert.rejects(new Worker().handle(email, one).handle(task, other).run(), /task send has two different handlers/);
+  }
+});
+
+test("a module that is imported twice serves both of its queues with their options, and can be reloaded", async (t) => {
+  const worker = new Worker({log: () => undefined});
+  t.after(() => worker.end());
+  for (let imports = 0; imports < 2; imports++) {
+    const send = (args, job) => job.queue;
+    worker.handle(email, send, {timeLimitMs: hangMs}).handle(sms, send);
+  }
+  assert.deepEqual(["email", "sms"].map((queue) => worker.handlers.find("send", queue).timeLimitMs), [hangMs, Infinity]);
+  worker.start();
+  assert.deepEqual([await resultOf(email), await resultOf(sms)], ["email", "sms"]);
+  worker.handle(email, () => "edited").handle(email, () => "edited again");
+  assert.equal(await resultOf(email), "edited again");
+  await worker.end();
+  worker.handle(email, () => "restarted").start();
+  assert.equal(await resultOf(email), "restarted");
+});
