@@ -17,7 +17,7 @@ from .worker import Worker
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m kathikon", description="Run a worker for the tasks defined in the given modules.")
     parser.add_argument("modules", nargs="+", metavar="MODULE", help="the import name of a module that defines tasks")
-    parser.add_argument("--url", action=flags._LastValue,
+    parser.add_argument("--url", action=flags._OneValue,
                         help="node HTTP addresses, such as http://queue1:7680,http://queue2:7680 (default: KATHIKON_URL)")
     flags.add_to(parser)
     chosen = parser.parse_args()

@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 from . import django, errors, logs, signals, trace
-from .attempt import Attempt, running
+from .attempt import Attempt
 from .django_connections import Connections
 from .outcome import Outcome, is_deliberate, of_call, of_error
 from .processes import STOPPING, send
@@ -54,10 +54,11 @@ class Runner:
         attempt.pages = partial(self._pages, attempt)
         attempt.is_worker_stopping = lambda: STOPPING in self._read_notices()
         attempt.open_store = partial(WorkerStore, self)
+        attempt._on_unsavable_step = lambda name: self._send({"unsavable": name})
         attempt._origin = Origin(*wanted["origin"])
         self._latest = attempt
         self._connections.shared = wanted.get("shared_connections", 0)
-        running.set(attempt)
+        attempt._enter()
         discard_on: tuple[type[Exception], ...] = ()
         try:
             importlib.import_module(wanted["module"])
@@ -76,8 +77,6 @@ class Runner:
                     self._attempt = None
         except BaseException as error:
             return of_error(error, attempt, discard_on), is_deliberate(error)
-        finally:
-            attempt._report_rollbacks()
 
     def _wait(self, attempt: Attempt, handler: Coroutine[Any, Any, Any]) -> Any:
         return asyncio.run(self._connections.provided_to(attempt._watch(handler), attempt.worker))
@@ -92,8 +91,8 @@ class Runner:
     def _interrupt(self, number: int = 0, frame: FrameType | None = None) -> None:
         """Raise Stopped in the handler if the worker has sent a stop reason."""
         reasons = [notice for notice in self._read_notices() if notice != STOPPING]
-        if reasons and self._attempt is not None and self._attempt.stop_reason is None:
-            self._attempt.stop_reason = reasons[0]
+        if reasons and self._attempt is not None and self._attempt._reason is None:
+            self._attempt._reason = reasons[0]
             self._attempt.check()
 
     def _send(self, message: dict[str, Any]) -> None:

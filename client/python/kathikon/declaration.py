@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from typing import Any, Literal, TypedDict
 
+from .arguments import check_names
 from .job import NewJob
 from .settings import milliseconds
 
@@ -73,11 +74,10 @@ def schedule_body(schedule: Cron) -> dict[str, Any]:
 
 
 def queue_body(settings: Mapping[str, Any]) -> dict[str, Any]:
+    check_names(settings, QueueSettings.__annotations__)
     body: dict[str, Any] = {}
     for name, value in settings.items():
         key = API_NAMES.get(name, name)
-        if name not in QueueSettings.__annotations__:
-            raise TypeError(f"{name} is not a queue setting; the settings are {', '.join(QueueSettings.__annotations__)}")
         if name != "rate":
             body[key] = milliseconds(value, name) if key.endswith("_ms") and value is not None else value
         elif value is None or isinstance(value, (tuple, list)) and len(value) == 2:

@@ -1,10 +1,8 @@
 """A worker's command-line flags, for `python3 -m kathikon` and for an application's own command."""
 from __future__ import annotations
 
-import sys
-from argparse import Action, ArgumentParser, ArgumentTypeError, Namespace
+from argparse import Action, ArgumentError, ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Mapping
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -12,25 +10,21 @@ from .plan import CONCURRENCY
 from .worker import GRACE
 
 
-class _LastValue(Action):
-    """Store a flag's last value, and warn once if it replaces a different value of the same command line."""
+class _OneValue(Action):
+    """Store a flag's value, and reject a different value on the same command line."""
 
     _namespace: Namespace | None = None  # The command line that had this flag most recently.
-    _has_warned = False
 
     def __call__(self, parser: ArgumentParser, namespace: Namespace, values: Any, option_string: str | None = None) -> None:
-        if namespace is not self._namespace:
-            self._namespace, self._has_warned = namespace, False
-        elif values != getattr(namespace, self.dest) and not self._has_warned:
-            self._has_warned = True
-            with suppress(OSError, ValueError):  # A closed stderr must not stop the worker.
-                print(f"kathikon: warning: {option_string} was given more than once, so only its last value is used", file=sys.stderr)
+        if namespace is self._namespace and values != getattr(namespace, self.dest):
+            raise ArgumentError(self, "has two different values; give it only once")
+        self._namespace = namespace
         setattr(namespace, self.dest, values)
 
 
 def add_to(parser: ArgumentParser) -> None:
     """Add the worker's flags to a parser."""
-    add = partial(parser.add_argument, action=_LastValue)
+    add = partial(parser.add_argument, action=_OneValue)
     add("--queue", action="append", dest="queues", metavar="NAME[=WEIGHT]", help="a queue to serve; repeatable (default: the tasks' queues)")
     add("--concurrency", type=_concurrency, default=CONCURRENCY, metavar="N|QUEUE=N,...",
         help="maximum number of concurrent jobs, in total or per queue (default: 4)")

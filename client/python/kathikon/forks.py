@@ -8,9 +8,8 @@ from __future__ import annotations
 import os
 import signal
 import sys
-from collections.abc import Coroutine
 from types import TracebackType
-from typing import Any, NoReturn
+from typing import NoReturn
 
 from . import logs
 
@@ -27,12 +26,6 @@ class Boundary:
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
         if os.getpid() != self._pid:
             _exit(SystemExit() if error is None else error)
-
-
-async def guarded(handler: Coroutine[Any, Any, Any]) -> Any:
-    """Await an async handler inside a Boundary, on the thread where the handler may fork."""
-    with Boundary():
-        return await handler
 
 
 def _exit(error: BaseException) -> NoReturn:

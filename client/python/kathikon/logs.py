@@ -49,7 +49,7 @@ _warned: set[str] = set()
 
 
 def warn_once(text: str) -> None:
-    """Log a warning about an invalid option that a release has accepted. A process logs up to 100 different texts."""
+    """Log a warning that is not repeated. A process logs up to 100 different texts."""
     if text not in _warned and len(_warned) < 100:
         _warned.add(text)
         log.warning("%s", text)

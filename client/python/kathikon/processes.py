@@ -51,7 +51,7 @@ class Processes:
             return child.run(task, attempt, self._shared_connections)
         finally:
             child.jobs += 1
-            if not child.is_alive() or attempt.stop_reason is not None:
+            if not child.is_alive() or attempt._reason is not None:
                 self._end(child)
             elif child.jobs < self._jobs_max:
                 self._idle.append(child)
@@ -132,6 +132,8 @@ class Child:
             while message := self._next(attempt):
                 if "progress" in message:
                     attempt.progress(*message["progress"])
+                elif "unsavable" in message:
+                    attempt._on_unsavable_step(message["unsavable"])
                 elif "started" in message:
                     if on_started := attempt._on_started:
                         on_started()
@@ -139,15 +141,15 @@ class Child:
                     send(self._pipe, {"number": message["number"], **_serve_call(attempt, message["call"], message["argument"])})
                 elif message["outcome"] and message["outcome"][0] == "complete":
                     return "complete", message["outcome"][1]
-                elif attempt.stop_reason is not None:
+                elif attempt._reason is not None:
                     break
                 else:
                     raise Failed(message["outcome"] and (message["outcome"][0], message["outcome"][1]), message["meant"])
         except ConnectionError:
             pass  # the child has exited
         code = self.end()
-        if attempt.stop_reason is not None:
-            raise Failed(of_stop(attempt.stop_reason), meant=True)
+        if attempt._reason is not None:
+            raise Failed(of_stop(attempt._reason), meant=True)
         how = signal.Signals(-code).name if code < 0 else f"exit code {code}"
         raise Failed(("fail", {"reason": f"its process ended: {how}"}))
 
@@ -174,9 +176,9 @@ class Child:
         if attempt.stopping and not self._knows_of_shutdown:
             self._knows_of_shutdown = True
             self._notices.sendall(f"{STOPPING}\n".encode())
-        if attempt.stop_reason is not None and self._kill_at == math.inf:
+        if attempt._reason is not None and self._kill_at == math.inf:
             self._kill_at = time.monotonic() + STOP_TIME
-            self._notices.sendall(f"{attempt.stop_reason}\n".encode())
+            self._notices.sendall(f"{attempt._reason}\n".encode())
             self._process.send_signal(signal.SIGUSR1)
 
     def ask_to_exit(self) -> None:

@@ -48,8 +48,10 @@ class GroupsTest(unittest.TestCase):
         for job in returns, raises:
             self.assertTrue(within(30, lambda: begun(self.client, job)))
             job.cancel()
-        self.assertRaisesRegex(JobFailed, "cancelled", raises.result, PATIENCE)
-        self.assertEqual((returns.result(PATIENCE), file.read()), ("refunded", b"refunded"))
+        for job in returns, raises:
+            self.assertRaisesRegex(JobFailed, "cancelled", job.result, PATIENCE)
+        saved = self.client.request("GET", f"/v1/jobs/{returns.id}/checkpoint")["checkpoint"]
+        self.assertEqual((saved, file.read()), ({"refund": "refunded"}, b"refunded"))
 
     @mock.patch("kathikon.processes.STOP_TIME", PATIENCE)
     def test_a_save_without_the_lease_stops_the_handler(self):

@@ -12,7 +12,7 @@ import unittest
 from unittest import mock
 
 import unruly_tasks as tasks
-from kathikon import Client, JobFailed, NewJob, Unavailable, Worker, stop_workers
+from kathikon import Client, JobFailed, NewJob, ResultDropped, Unavailable, Worker, stop_workers
 from kathikon.testing import node
 
 DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
@@ -51,7 +51,7 @@ class GuardTest(Case):
                 for name in tasks.ERRORS:
                     with self.subTest(task=task.name, error=name):
                         self.assertIn(name, self.reason(task.enqueue(name)).splitlines()[0])
-            self.assertIsNone(tasks.clock.enqueue().result(DEADLINE))
+            self.assertRaises(ResultDropped, tasks.clock.enqueue().result, DEADLINE)
         self.assertEqual(bystander.result(DEADLINE), ["saved", None])
 
     def test_a_context_variable_that_a_job_sets_does_not_reach_the_next_job(self):

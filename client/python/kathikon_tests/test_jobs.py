@@ -5,6 +5,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from dataclasses import replace
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
@@ -68,8 +69,26 @@ class JobTest(unittest.TestCase):
 
     def test_a_name_belongs_to_one_function(self):
         kathikon.task("mail.send")(send_mail)  # as when a module is loaded again
-        with self.assertRaisesRegex(ValueError, "the name is already used"):
+        with self.assertRaisesRegex(ValueError, "task mail.send has two different handlers"):
             kathikon.task("mail.send")(lambda: None)
+
+    def test_a_module_can_be_reloaded_or_imported_twice_but_cannot_use_a_name_twice(self):
+        def load(source, module="shop"):
+            exec(compile(f"from kathikon import task\n{source}", "shop.py", "exec"), {"__name__": module})
+            return tasks["send"](), tasks["send"]._queues
+
+        email, sms = '@task("send", queue="email")\ndef send(): return 1\n', '@task("send", queue="sms")\ndef send(): return 2\n'
+        self.assertEqual([load(email, "__main__"), load(email), load(sms)], [(1, ["email"]), (1, ["email"]), (2, ["sms"])])
+        self.assertEqual(load(f'@task("send", queue="sms")\n{email}'), (1, ["sms", "email"]))
+        for source in email + sms, email + email, f'@task("send", queue="sms", time_limit=1)\n{email}':
+            self.assertRaisesRegex(ValueError, "two different handlers", load, source)
+
+    def test_a_factory_can_run_again_but_cannot_give_each_queue_its_own_handler(self):
+        def define(queue, application):
+            return kathikon.task("send", queue=queue)(lambda: application)
+
+        self.assertEqual([define("email", number)() for number in (1, 2)], [1, 2])
+        self.assertRaisesRegex(ValueError, "two different handlers", define, "sms", 3)
 
     def test_each_job_has_an_id_of_its_own_before_it_is_sent(self):
         job = self.task.job("ada")
@@ -80,6 +99,8 @@ class JobTest(unittest.TestCase):
         self.assertEqual(id_of_key("welcome-4711"), "7f2c4acf5e77819aa5e025f250779b6a")
         self.assertEqual(self.task.options(key="welcome-4711").job("ada").id, "7f2c4acf5e77819aa5e025f250779b6a")
         self.assertEqual(self.task.job("ada").with_options(key="welcome-4711").id, "7f2c4acf5e77819aa5e025f250779b6a")
+        self.assertEqual(replace(self.task.job("ada"), options=kathikon.Options(key="welcome-4711")).id, "7f2c4acf5e77819aa5e025f250779b6a")
+        self.assertNotEqual(self.task.options(key="a").job("ada").with_options(key=None).id, id_of_key("a"))
         with self.assertRaises(ValueError):
             id_of_key("x" * 256)
 
@@ -136,13 +157,21 @@ class JobTest(unittest.TestCase):
             with self.subTest(options), self.assertRaisesRegex(TypeError, f"^{next(iter(options))} must be"):
                 kathikon.Worker(**options)
 
-    def test_an_invalid_value_that_a_release_accepted_is_logged_once(self):
-        with self.assertLogs("kathikon") as logs:
-            for _ in range(2):
-                kathikon.task("other", lease="1m", discard_on=["KeyError"])
-                kathikon.Worker(on_error=7)
-        for line, message in zip(logs.output, ("ignoring 'KeyError'", "lease: expected seconds", "ignoring on_error"), strict=True):
-            self.assertIn(message, line)
+    def test_an_invalid_or_unknown_option_raises(self):
+        client, job = kathikon.Client(), self.task.job("ada")
+        for call, message in [
+            (lambda: kathikon.task("other", lease="1m"), "^lease: expected seconds"),
+            (lambda: kathikon.task("other", discard_on=["KeyError"]), "^discard_on takes exception classes, not 'KeyError'"),
+            (lambda: kathikon.Worker(on_error=7), "^on_error must be"),
+            (lambda: kathikon.Client(timout=1), "^unknown option 'timout'; did you mean 'timeout'"),
+            (lambda: client.schedule("a", "@daily", job, zon="UTC"), "did you mean 'zone'"),
+            (lambda: client.declare(queues={"a": {"max_attempt": 1}}), "did you mean 'max_attempts'"),
+            (lambda: job.with_options(key=""), "^key must be"),
+            (lambda: client.schedule("a", "@daily", job.with_options(key="k")), "^key: the job of a schedule"),
+            (lambda: client.batch(then=replace(job, id="1" * 32)), "^key: the job of a schedule or a callback"),
+        ]:
+            with self.subTest(message), self.assertRaisesRegex((TypeError, ValueError), message):
+                call()
 
     def test_groups_and_expiry_are_sent_in_the_units_of_the_api(self):
         at = datetime(1970, 1, 1, 1, tzinfo=timezone.utc)

@@ -14,7 +14,7 @@ class ManagementTest(unittest.TestCase):
             self.assertEqual(Client().declare(queues={"mail": {"lease": timedelta(minutes=1)}}), [])
             self.assertEqual(Client().jobs(tag="a").retry_all().done, 0)
             self.assertRaisesRegex(RuntimeError, "real response", Client().jobs().count)
-            self.assertRaisesRegex(TypeError, "lease_ms is not a queue setting", Client().declare, queues={"mail": {"lease_ms": 5000}})
+            self.assertRaisesRegex(TypeError, "unknown option 'lease_ms'; did you mean 'lease'", Client().declare, queues={"mail": {"lease_ms": 5000}})
         self.assertEqual([path for _, path, _ in jobs.calls], ["/v1/declare", "/v1/jobs/retry"])
         self.assertEqual(jobs.calls[0][2]["queues"], {"mail": {"lease_ms": 60000}})
         self.assertEqual(jobs.calls[1][2]["where"], {"tag": "a", "states": ["discarded"]})

@@ -74,6 +74,19 @@ class AroundTest(Case):
         self.assertEqual(seen[:3], ["commit", "rollback: half-way", "commit"])
         self.assertRegex(seen[3], "^rollback: KeyError: 'in another process'")
 
+    def test_around_cleans_up_after_a_failed_job(self):
+        tenants = []
+
+        @contextmanager
+        def tenant(job):
+            tenants.append(job.id)
+            yield
+            tenants.pop()
+
+        with Worker(self.client, ["tenants"], around=tenant):
+            self.reason(jobs.book.options(queue="tenants", max_attempts=1).enqueue("fails"))
+        self.assertEqual(tenants, [])
+
     def test_errors_are_told_with_their_job_and_what_a_handler_means_is_none(self):
         told = []
         with Worker(self.client, ["python"], concurrency=1, on_error=lambda error, job: told.append((str(error), job.worker))):
@@ -151,6 +164,24 @@ class FinalFailureTest(Case):
         task("overdue", queue="overdue", max_attempts=1, time_limit=0.01, on_discard=hook)(lambda: asyncio.sleep(3600)).enqueue()
         with self.assertLogs("kathikon"), Worker(self.client, ["overdue"]):
             self.assertEqual(self.seen.get(timeout=PATIENCE), ("time limit", "discarded"))
+
+    @mock.patch("kathikon.slots.OVERDUE_TIME", 3600)
+    def test_a_killed_process_frees_its_job_at_once_and_for_good_after_an_unsavable_step(self):
+        self.enterContext(mock.patch.object(jobs.unsavable_spin, "manner", replace(jobs.unsavable_spin.manner, time_limit=FACTOR)))
+        with self.assertLogs("kathikon"), Worker(self.client, ["spins"]):
+            job = jobs.unsavable_spin.enqueue()
+            self.assertEqual((self.reason(job), self.client.get(job.id)["attempts"]), ("time limit", 1))
+
+    @mock.patch("kathikon.slots.OVERDUE_TIME", 0.01)
+    def test_a_hung_handler_gives_up_its_lease_and_its_slot_only_once(self):
+        go = threading.Event()
+        self.addCleanup(go.set)
+        task("hung", queue="hung", max_attempts=1, time_limit=0.01, on_discard=lambda job, error: self.seen.put(str(error)))(lambda: go.wait()).enqueue()
+        with self.assertLogs("kathikon"), Worker(self.client, ["hung"], concurrency=2) as worker:
+            self.assertEqual(self.seen.get(timeout=PATIENCE), "time limit")
+            go.set()
+            self.wait_until(lambda: not worker._engine.pools[0].slots.hung)
+        self.assertEqual((worker._engine.pools[0].slots.free(), self.seen.qsize()), (2, 0))
 
     def test_a_hook_keeps_the_slot_of_a_crashed_job_and_the_shutdown_waits_for_it(self):
         go = threading.Event()

@@ -1,11 +1,12 @@
 """Tests upstream results against a real node."""
 import asyncio
+import copy
 import os
 import unittest
 from unittest import mock
 
 import jobs_of_tests as jobs
-from kathikon import Client, JobFailed, Results, ResultsGone, Unavailable, Worker, results
+from kathikon import Client, JobFailed, ResultDropped, Results, ResultsGone, Unavailable, Worker, results, waits
 from kathikon.http1 import now
 from kathikon.testing import node
 
@@ -99,6 +100,33 @@ class BatchTest(Case):
         with self.assertRaisesRegex(ResultsGone, "missing jobs: 1"):
             self.made(batch)
         self.assertEqual(self.made(batch, partial=True), wanted[:-1])
+
+    def test_a_dropped_result_fails_only_when_it_is_read(self):
+        with self.assertLogs("kathikon"), self.client.batch() as batch:
+            job = batch.enqueue(jobs.greet.job("x" * 70000), tags=["large"])
+            self.assertIsNone(job.wait(PATIENCE) or asyncio.run(job.wait_async(PATIENCE)))
+        [member] = batch.results(partial=True)
+        self.assertEqual((member.state, member.error, list(member.args), {member}), ("completed", None, ["to"], {copy.copy(member)}))
+        self.assertIn("the result has 70016 bytes", repr(member))
+        self.assertEqual(self.client.get(job.id)["tags"], ["large"])
+        for read in job.result, lambda: member.result:
+            self.assertRaisesRegex(ResultDropped, f"^job {job.id} has completed, but its result was dropped: the result has", read)
+
+    @mock.patch.object(waits, "LONG_POLLS_MAX", 1)
+    def test_a_wait_beyond_the_limit_times_out_and_a_cancelled_wait_leaves_its_place(self):
+        async def program():
+            job = await self.client.enqueue_async(jobs.ping.job(), delay=3600)
+            pool = await self.client.transport.streams()
+            endless = [asyncio.create_task(job.wait_async()) for _ in range(3)]
+            await asyncio.sleep(0)
+            with self.assertRaisesRegex(TimeoutError, "it is scheduled"):
+                await job.wait_async(0.05)
+            self.assertEqual(await (await self.client.enqueue_async(jobs.ping.job())).result_async(), "pong")
+            for wait in endless:
+                wait.cancel()
+            await asyncio.wait(endless)
+            return pool.long_polls + pool.short_polls
+        self.assertEqual(asyncio.run(program()), [])
 
     def test_batches_in_it_are_not_missing(self):
         with self.client.batch() as batch:

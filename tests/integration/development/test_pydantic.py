@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 import ledger
 import orders
 import pytest
-from kathikon import Client, JobFailed, NewJob, Worker, current, task
+from kathikon import Client, JobFailed, NewJob, ResultDropped, Worker, current, task
 from orders import ORDER
 from pydantic import AfterValidator, BaseModel, Field, PrivateAttr, SecretStr, create_model
 
@@ -210,7 +210,7 @@ def test_a_dict_result_becomes_json_but_a_model_loses_no_field():
 
     with Worker():
         assert summary.enqueue().result() == {"id": STORED["id"], "orders": [STORED]}
-        with pytest.raises(TypeError, match="completed without a result"):
+        with pytest.raises(ResultDropped, match="would change when it is stored"):
             derived.enqueue().result()
 
 
@@ -234,7 +234,7 @@ def test_every_kind_of_handler_and_producer_converts_both_ways(worker):
 
 
 def test_an_invalid_result_is_dropped(worker, caplog):
-    with pytest.raises(TypeError, match="task wrong: the job completed without a result"):
+    with pytest.raises(ResultDropped, match="task wrong: result is invalid"):
         orders.wrong_result.enqueue().result()
     assert "completed without its result" in caplog.text and "private" not in caplog.text
 

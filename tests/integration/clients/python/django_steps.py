@@ -2,15 +2,17 @@
 import asyncio
 import unittest
 from contextlib import nullcontext, suppress
+from contextvars import copy_context
 from unittest import mock
 
 from django.conf import settings
 from django.db import IntegrityError, connection, connections
 from django.db.transaction import atomic, on_commit
-from kathikon import Attempt, step, task
+from kathikon import Attempt, Snooze, Stopped, Unavailable, step, task
 from kathikon.attempt import FIELDS
-from kathikon.checkpoint import MemoryStore
+from kathikon.checkpoint import ClusterStore, MemoryStore
 from kathikon.django import isolated
+from kathikon.outcome import of_error
 from kathikon.testing import recorded
 from kathikon.transactions import HookTransaction
 
@@ -39,19 +41,19 @@ class TransactionTest(unittest.TestCase):
 
     def test_a_commit_saves_the_last_checkpoint_that_was_not_rolled_back(self):
         with atomic():
-            self.job.save_checkpoint(1, external=False)
+            self.job.save_checkpoint(1)
             with atomic():
-                self.job.save_checkpoint(2, external=False)
+                self.job.save_checkpoint(2)
             with suppress(OSError), atomic():
-                self.job.save_checkpoint(3, external=False)
+                self.job.save_checkpoint(3)
                 raise OSError
             self.assertEqual((self.job.load_checkpoint(), self.store.value), (2, None))
         self.assertEqual((self.job.load_checkpoint(), self.store.value), (2, 2))
 
-    def test_a_commit_does_not_undo_a_later_unmarked_checkpoint(self):
+    def test_a_commit_does_not_undo_a_later_external_checkpoint(self):
         with atomic():
-            self.job.save_checkpoint(1, external=False)
-            self.job.save_checkpoint(2)
+            self.job.save_checkpoint(1)
+            self.job.save_checkpoint(2, external=True)
         self.assertEqual((self.job.load_checkpoint(), self.store.value), (2, 2))
 
     def test_a_failed_commit_keeps_only_external_steps(self):
@@ -60,32 +62,40 @@ class TransactionTest(unittest.TestCase):
             self.job.step("charge", int, external=True)
         self.assertEqual(self.store.value, {"charge": 0})
 
-    def test_a_retried_transaction_repeats_and_logs_only_its_unmarked_step(self):
-        self.job.open_store = lambda attempt: mock.Mock(wraps=self.store)  # a job in memory logs nothing
-        with self.assertLogs("kathikon", "ERROR") as logged:
-            for number in 1, 2, 3:
-                with suppress(OSError), atomic():
-                    self.job.step("charge", lambda: number, external=True)
-                    self.job.step("row", lambda: number)
-                    if number < 3:
-                        raise OSError
-        self.assertEqual((self.store.value, len(logged.output)), ({"charge": 1, "row": 3}, 1))
-        self.assertIn('the step "row" will run again', logged.output[0])
+    def test_a_retried_transaction_repeats_only_its_own_step(self):
+        for number in 1, 2, 3:
+            with suppress(OSError), atomic():
+                self.job.step("charge", lambda: number, external=True)
+                self.job.step("row", lambda: number)
+                if number < 3:
+                    raise OSError
+        self.assertEqual(self.store.value, {"charge": 1, "row": 3})
         self.assertRaisesRegex(ValueError, "used twice", self.job.step, "charge", int, external=True)
 
-    def test_a_rollback_after_unmarked_saves_is_logged_even_if_a_later_transaction_commits(self):
-        self.job.open_store = lambda attempt: mock.Mock(wraps=self.store)
-        with self.assertLogs("kathikon", "ERROR") as logged:
-            for fails in False, True, False:
-                with suppress(OSError), self.hook(atomic()):
-                    for page in range(3):
-                        with atomic():
-                            self.job.save_checkpoint(page)
-                    self.assertEqual(len(connection.run_on_commit), 1)
-                    if fails:
-                        self.assertEqual(logged.output, [])
-                        raise OSError
-        self.assertIn("the checkpoint was kept", logged.output[0])
+    def test_only_a_snooze_that_causes_the_rollback_of_a_save_discards_the_job(self):
+        def handle(error):
+            self.job._enter()
+            with suppress(OSError), atomic():
+                self.job.save_checkpoint(1)
+                if error:
+                    raise error(60)
+            raise Snooze(60)
+
+        for error, verb in (Snooze, "fail"), (OSError, "snooze"), (None, "snooze"):
+            self.setUp()
+            with self.assertRaises(Snooze) as caught:
+                copy_context().run(handle, error)
+            self.assertEqual(of_error(caught.exception, self.job)[0], verb)
+
+    def test_a_stop_that_only_ends_a_committed_save_does_not_reach_the_handler(self):
+        self.job.open_store = lambda attempt: ClusterStore(attempt, mock.Mock(**{"call.side_effect": Unavailable("no leader")}))
+        self.job.is_worker_stopping = lambda: True
+        self.job.stop("shutdown")
+        with self.assertLogs("kathikon"), atomic():
+            self.job.save_checkpoint(1)
+        self.job._pass_stop_on()
+        self.assertRaises(Stopped, self.job.save_checkpoint, 2)
+        self.assertRaises(Stopped, self.job._pass_stop_on)
 
     def test_a_step_waits_for_every_open_transaction(self):
         for outer in atomic("other"), self.hook(nullcontext()):

@@ -35,6 +35,9 @@ send_mail.options(priority="high")  # type: ignore[arg-type]
 send_mail.options(if_failed="ignore")  # type: ignore[arg-type]
 load_user.job(7).with_options(delay="5m")  # type: ignore[arg-type]
 task("other", max_retries=3)  # type: ignore[call-arg]
+Worker(concurency=1)  # type: ignore[call-arg]
+Client().enqueue(load_user.job(7), delay="5m")  # type: ignore[arg-type]
+Client().enqueue(load_user.job(7), delay=5).wait(60)
 keyed.batch(needs=1)  # type: ignore[call-arg]
 
 send_mail.options(tags={"mail"}, after={"first": good}.values(), group="ada", group_rate=[100, 60])

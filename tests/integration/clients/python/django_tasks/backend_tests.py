@@ -13,7 +13,7 @@ import django
 from django.db import transaction
 from django.tasks import default_task_backend, exceptions
 from django.test import override_settings
-from kathikon import Client, NewJob, Unavailable
+from kathikon import Client, NewJob, ResultDropped, Unavailable
 from kathikon.django_tasks import Backend
 from kathikon.testing import recorded
 from orders import tasks
@@ -91,6 +91,9 @@ class WithWorker(unittest.TestCase):
     def test_neither_a_broken_receiver_nor_an_unstorable_value_repeats_the_work(self):
         for result in tasks.echo.enqueue("break the receiver"), tasks.unstorable.enqueue():
             self.assertEqual((finished(result).status, result.attempts), ("SUCCESSFUL", 1))
+        for read in result, tasks.unstorable.get_result(result.id):
+            self.assertIn(result.id, repr(read))
+            self.assertRaisesRegex(ResultDropped, "the result is not JSON", lambda: read.return_value)
 
     def test_a_job_with_an_unknown_argument_waits_for_a_newer_worker(self):
         results = [task.enqueue("7", language="de") for task in (tasks.parse, tasks.describe, tasks.parent, tasks.increment)]
