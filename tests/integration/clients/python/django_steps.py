@@ -63,6 +63,7 @@ class TransactionTest(unittest.TestCase):
         self.assertEqual(self.store.value, {"charge": 0})
 
     def test_a_retried_transaction_repeats_only_its_own_step(self):
+        self.job.open_store = lambda attempt: mock.Mock(wraps=self.store)  # a job in memory does not watch an external step's transaction
         for number in 1, 2, 3:
             with suppress(OSError), atomic():
                 self.job.step("charge", lambda: number, external=True)
