@@ -57,6 +57,7 @@ async function load_members(at, signal) {
 }
 
 function outcome(job) {
+  if (job.preview.dropped) return el("span.outcome", quiet(job.preview.dropped));
   if (job.state === "completed") return job.preview.result ? el("code.outcome", job.preview.result) : quiet("no result");
   const error = job.errors[job.errors.length - 1];
   return error ? el("span.outcome", headline(error.reason) || "(no message)") : quiet("–");

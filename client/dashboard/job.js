@@ -6,6 +6,7 @@ import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
 import {indent} from "./json.js";
+import {dropped_note} from "./preview.js";
 import {FREES_KEYS} from "./run.js";
 import {get_cause, worker_name} from "./serving.js";
 import {load_upstream, upstream} from "./upstream.js";
@@ -71,6 +72,8 @@ function payload(job, name, title) {
     el("details", el("summary", el("h2", words), quiet(many(lines, "line"))), box));
 }
 
+const result_section = (job) => (dropped_note(job) ? section("Result", note(dropped_note(job))) : payload(job, "result", "Result"));
+
 // Shows the job's arguments. A framework's envelope goes into a collapsed section.
 function args(job) {
   if (job.contents_hidden) return section("Contents", note("Hidden. Viewing the job's arguments and other data requires the inspect permission."));
@@ -103,7 +106,7 @@ function errors(job) {
 
 // Returns the content of an expanded row in a list of jobs.
 export function job_texts(job) {
-  return [errors(job), args(job), payload(job, "result", "Result")];
+  return [errors(job), args(job), result_section(job)];
 }
 
 // ---- History ----
@@ -238,7 +241,7 @@ export default {
       errors(job),
       upstream(job),
       about(job),
-      args(job), payload(job, "result", "Result"), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
+      args(job), result_section(job), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
       history(job), shell(job),
     ];
   },

@@ -14,13 +14,23 @@ function remember(map, key, value) {
   if (map.size > CACHED_MAX) map.delete(map.keys().next().value);
 }
 
+// Returns a note if the job's result is the marker that a worker stores instead of a dropped result, and otherwise "".
+export function dropped_note({result_text: text}) {
+  const [, cause] = /^\s*\{\s*"kathikon_dropped_result"\s*:\s*("(?:[^"\\]|\\.)*")\s*\}\s*$/.exec(text) ?? [];
+  try {
+    return cause ? `Not stored: ${JSON.parse(cause)}` : "";
+  } catch (error) {
+    return ""; // The text is not JSON.
+  }
+}
+
 function preview(job, name) {
   const text = (name === "args" && job.task_args) || job[name + "_text"];
   if (text === undefined) return job[name + "_base64"] ? "(binary data)" : "";
   return text.length > PREVIEW_MAX ? text.slice(0, PREVIEW_MAX) + "…" : text;
 }
 
-// Returns {args, result} for a row of a list. Without args, a list shows the job's id. A hidden job is not requested.
+// Returns {args, result, dropped} for a row of a list. Without args, a list shows the job's id. A hidden job is not requested.
 export async function load_preview(row, signal) {
   if (row.contents_hidden) return {args: "", result: "Hidden"};
   const key = [row.id, row.seq, row.completed_at_ms].join();
@@ -28,7 +38,7 @@ export async function load_preview(row, signal) {
   let found;
   try {
     const job = await get(["jobs", row.id], {payloads: "text"}, signal);
-    found = {args: preview(job, "args"), result: preview(job, "result"), stale_ms: Infinity};
+    found = {args: preview(job, "args"), result: preview(job, "result"), dropped: dropped_note(job).slice(0, 2 * PREVIEW_MAX), stale_ms: Infinity};
     remember(uses_envelopes, row.worker, uses_envelopes.get(row.worker) || Boolean(job.framework));
   } catch (error) {
     if (!error.status) throw error;

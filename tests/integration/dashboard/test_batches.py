@@ -33,6 +33,18 @@ class BatchesTest(BrowserTest):
         self.addCleanup(ask, FLEET, "POST", f"queues/{queue}/pause")
         return batch
 
+    def test_a_dropped_result_is_a_neutral_note_with_its_cause(self):
+        batch = self.make("exports", 2)
+        dropped, similar = claim("exports", 2)
+        for job, more in (dropped, {}), (similar, {"rows": 7}):
+            ask(FLEET, "POST", f"jobs/{job['id']}/complete", {"token": job["token"], "result": {"kathikon_dropped_result": MARKUP, **more}})
+        for page in "batches/" + batch, "jobs/" + dropped["id"]:
+            self.open(FLEET, page)
+            self.until_text("Not stored: " + MARKUP)
+            notes = self.js("return Array.from(document.querySelectorAll('.quiet:not(.problem *)'), (note) => note.textContent)")
+            self.assertEqual(notes.count("Not stored: " + MARKUP), 1)
+            self.assertEqual(self.text().count("kathikon_dropped_result"), int(page.startswith("batches")))
+
     def test_members_show_results_and_errors_and_discarded_ones_can_be_retried(self):
         ask(FLEET, "POST", "jobs", {"worker": "outsider", "queue": "images"})
         discard(claim("images", 1)[0], "not a member")
