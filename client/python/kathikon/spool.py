@@ -1,4 +1,5 @@
 """Writes jobs to a local spool for `kathikon relay --spool`. See client/writing-a-client.md for the file format."""
+# mypy: enable-incomplete-feature=Unpack
 from __future__ import annotations
 
 import base64
@@ -7,11 +8,11 @@ import secrets
 import threading
 import time
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, Unpack
 
 from . import trace
 from .errors import Invalid, OutcomeUnknown
-from .job import NewJob
+from .job import NewJob, OptionArguments
 from .process_local import ProcessLocal
 from .routing import task_clients
 from .transport import to_json
@@ -63,12 +64,13 @@ class Spool:
             raise Invalid(f"spool: {folder} is not a writable directory; kathikon relay --spool creates it", field="spool")
         self.folder = folder
 
-    def enqueue(self, job: NewJob[Any]) -> str:
+    def enqueue(self, job: NewJob[Any], **options: Unpack[OptionArguments]) -> str:
         """Write a job to the spool and return its id once it is on disk.
 
         Raises Invalid for an invalid job or a batch member, and OSError if the write fails or the disk is more than 90%
         full. If the job may be relayed despite the failure, the OSError is also an OutcomeUnknown.
         """
+        job = job.with_options(**options)
         try:
             self.write([job])
         except OutcomeUnknown as error:

@@ -18,7 +18,7 @@ class Command(BaseCommand):
 
         def order(email, cents):
             job = Client().post("/orders/", {"email": email, "cents": cents}).json()["job"]
-            client.result(job, DEADLINE)
+            client.wait(job, DEADLINE)
             return client.get(job)
 
         check.assertRaises(NotFound, order, "rolled-back@example.org", 0)
