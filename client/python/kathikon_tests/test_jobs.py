@@ -163,7 +163,7 @@ class JobTest(unittest.TestCase):
             (lambda: kathikon.task("other", lease="1m"), "^lease: expected seconds"),
             (lambda: kathikon.task("other", discard_on=["KeyError"]), "^discard_on takes exception classes, not 'KeyError'"),
             (lambda: kathikon.Worker(on_error=7), "^on_error must be"),
-            (lambda: kathikon.Client(timout=1), "^unknown option 'timout'; did you mean 'timeout'"),
+            (lambda: kathikon.Client(timeuot=1), "^unknown option 'timeuot'; did you mean 'timeout'"),
             (lambda: client.schedule("a", "@daily", job, zon="UTC"), "did you mean 'zone'"),
             (lambda: client.declare(queues={"a": {"max_attempt": 1}}), "did you mean 'max_attempts'"),
             (lambda: job.with_options(key=""), "^key must be"),
