@@ -119,7 +119,7 @@ LONG_SCRIPTS := $(call scripts,dashboard client_ruby runbooks client_python clie
   clients_failover client_elixir client_go relay_killed spool_killed client_packages relay outbox_page http_proxy syscall_filters demo \
   demo_shutdown deploy dist manifests sqs_clients sqs_failover sqs_proxies setup setup_directory install_deps libraft server_packages \
   lagging_nodes push static_names notify migrating development applications django zsh)
-SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade released_rows released_runbooks spool_releases golden), \
+SHORT_SCRIPTS := $(filter-out $(LONG_SCRIPTS) $(call scripts,workers upgrade released_rows released_runbooks released_rails spool_releases golden), \
   $(sort $(wildcard tests/integration/*/test_*.sh))) \
   $(call scripts,golden@newest golden@older)
 
@@ -136,7 +136,7 @@ ifeq ($(RELEASED),)
   NO_RELEASES  := releases
 else
   UPGRADE       := $(call scripts,upgrade)
-  COMPATIBILITY := $(UPGRADE) $(call scripts,released_rows@quick spool_releases)
+  COMPATIBILITY := $(UPGRADE) $(call scripts,released_rows@quick released_rails spool_releases)
   RELEASED_ROWS := $(RUNTIMES:%=released_rows/%)
 endif
 $(call passed,releases):

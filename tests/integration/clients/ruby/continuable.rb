@@ -6,11 +6,13 @@ if ActiveJob.version >= Gem::Version.new("8.1")
   require "active_job/continuation"
   Continuable = ActiveJob::Continuable
 else
+  ActiveJob.const_set(:Continuation, Class.new).const_set(:Interrupt, Class.new(Exception))
+
   # Imitates ActiveJob::Continuable of Rails 8.1 for a job with one step, so that its tests also run on older versions.
   module Continuable
     extend ActiveSupport::Concern
 
-    class Interrupt < Exception; end
+    Interrupt = ActiveJob::Continuation::Interrupt
 
     Step = Struct.new(:first_cursor, :cursor) do
       def advanced? = cursor != first_cursor

@@ -21,10 +21,11 @@ require "kathikon/worker"
 ActiveRecord::Migration.suppress_messages { load "#{SHOP}/db/schema.rb" }
 ActiveRecord::Base.connection.execute("PRAGMA journal_mode = WAL") # readers in one process must not block a writer in the other
 
-# A queue adapter that drops its jobs.
+# A queue adapter that only counts its jobs.
 class OtherAdapter
-  def enqueue(_job) = nil
-  def enqueue_at(_job, _time) = nil
+  def count = @count.to_i
+  def enqueue(_job) = @count = count + 1
+  def enqueue_at(job, _time) = enqueue(job)
   def enqueue_after_transaction_commit? = false
 end
 
@@ -135,7 +136,31 @@ class RailsTest < Minitest::Test
 
   def test_kathikon_options_may_be_a_class_method_and_are_checked
     job = Class.new(ApplicationJob) { def self.kathikon_options = { key: "once" } }.new
-    assert_match(/kathikon_options option: key/, assert_raises(ArgumentError) { job.enqueue }.message)
+    assert_match(/unknown option "key"/, assert_raises(ArgumentError) { job.enqueue }.message)
+  end
+
+  def test_an_invalid_setting_of_a_class_raises_but_an_option_of_rails_is_not_checked
+    %i[kathikon_result= kathikon_on_discard= kathikon_client=].each do |setting|
+      assert_raises(ArgumentError) { Class.new(ApplicationJob).public_send(setting, "no") }
+    end
+    assert_nil result(ScriptJob.set(unknown: 1).perform_later)["priority"]
+  end
+
+  def test_an_option_beside_an_active_job_replaces_both_forms_of_its_own
+    job = LedgerJob.new(7, 500).tap { |one| one.scheduled_at = 1.day.from_now }
+    body = Kathikon::NewJob.from(job, delay: 5, expires_at: Time.at(9), group_limit: 2, key: "ledger").body
+    assert_equal({ "id" => Kathikon::NewJob.id_of("ledger"), "schedule_in_ms" => 5000, "expires_at_ms" => 9000, "group_limit" => 2 },
+                 body.select { |field, _| field.match?(/\A(id|schedule|expires|group_)/) })
+    assert_raises(TypeError) { client.enqueue(ReminderJob.new(1), at: "tomorrow") }
+    assert_raises(ArgumentError) { client.enqueue(ReminderJob.new(1), { queue: "other" }) }
+    assert_match(/did you mean "queue"/, assert_raises(ArgumentError) { client.enqueue(ReminderJob.new(1), qeue: "other") }.message)
+  end
+
+  def test_a_value_is_not_stored_unless_the_class_asks_for_it
+    job = ReminderJob.perform_later(1)
+    assert_match(/has completed.*self.kathikon_result = true/, assert_raises(Kathikon::ResultDropped) { result(job) }.message)
+    refute_match(/ReminderJob.*dropped/, File.read("#{SHOP}/log"))
+    assert_nil result(QuietJob.perform_later)
   end
 
   def test_a_retry_keeps_the_locale_even_if_the_job_changes
@@ -192,46 +217,55 @@ class RailsTest < Minitest::Test
     assert_equal ["discarded", 2], ending(job).values_at("state", "attempts")
   end
 
-  # Returns the warnings that the block logs.
-  def warnings
-    Kathikon.logger = Logger.new(log = StringIO.new)
-    yield
-    log.string.lines.grep(/WARN/)
-  ensure
-    Kathikon.logger = nil
+  # Returns a new job class with the given adapter. No worker serves its queue.
+  def job_class(name, adapter = OtherAdapter.new)
+    Object.const_set(name, Class.new(ReminderJob) { queue_as :idle }).tap { |job| job.queue_adapter = adapter }
   end
 
-  # Returns a new job class with the given adapter.
-  def job_class(name, adapter = OtherAdapter.new) = Object.const_set(name, Class.new(ReminderJob)).tap { |job| job.queue_adapter = adapter }
-
-  def test_a_batch_warns_once_about_each_class_with_another_adapter
-    now, later = job_class(:ElsewhereJob), job_class(:LaterElsewhereJob)
-    assert_empty warnings { now.perform_later(1) }
-    logged = warnings { assert_equal 0, client.batch { 2.times { now.perform_later(1) && later.set(wait: 60).perform_later(1) } }.wait["members"] }
-    assert_equal %w[ElsewhereJob LaterElsewhereJob], logged.map { |line| line[/does not wait for (\w+).*queue_adapter = :kathikon/, 1] }
+  # Returns a new job class that waits for a commit.
+  def deferred_class(name)
+    job_class(name, :kathikon).tap { |job| job.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 ? :always : true }
   end
 
-  def test_a_batch_does_not_warn_about_its_members_or_the_adapters_for_tests
-    classes = [ReminderJob, job_class(:InlineJob, :inline), job_class(:TestedJob, :test)]
-    assert_empty warnings { assert_equal 1, client.batch { classes.each { |job| job.perform_later(1) } }.wait["members"] }
+  def members(&) = client.request("GET", "/v1/batches/#{client.batch(&).id}")["members"]
+  def stored(job_class) = client.jobs(task: job_class.name).count
+
+  def test_a_batch_raises_before_a_job_goes_to_another_adapter
+    job = job_class(:ElsewhereJob)
+    job.perform_later(1)
+    [job, job.set(wait: 60)].each do |sender|
+      assert_match(/ElsewhereJob cannot join.*OtherAdapter/, assert_raises(Kathikon::Invalid) { members { sender.perform_later(1) } }.message)
+    end
+    assert_equal 1, job.queue_adapter.count
   end
 
-  def test_a_hash_beside_an_active_job_is_ignored_with_a_warning
-    assert_match(/Hash .* built job/, warnings { client.enqueue(ReminderJob.new(1), { queue: "other" }) }.join)
+  def test_a_batch_accepts_the_adapters_for_tests_and_an_enqueue_that_a_callback_halts
+    halted = job_class(:HaltedJob, :kathikon).tap { |job| job.before_enqueue { throw :abort } }
+    classes = [ReminderJob, halted, job_class(:InlineJob, :inline), job_class(:TestedJob, :test)]
+    assert_equal(1, members { classes.each { |job| job.perform_later(1) } })
+  end
+
+  def test_a_batch_raises_if_a_library_defers_a_job_past_its_closing
+    waiting = []
+    adapter = Class.new(ActiveJob::QueueAdapters::KathikonAdapter) { define_method(:enqueue) { |job| waiting << -> { super(job) } } }
+    job = job_class(:LibraryJob, Object.const_set(:LibraryAdapter, adapter).new)
+    assert_equal(1, members { Order.transaction { job.perform_later(1) } && waiting.pop.call })
+    assert_raises(Kathikon::Invalid) { Order.transaction { members { job.perform_later(1) } } }
   end
 
   def test_an_outbox_row_has_the_options_of_the_job_class
     body = Kathikon::NewJob.from(LedgerJob.new(7, 500)).body
     assert_equal ["account-7", true], body.values_at("group", "group_ordered")
-    assert_match(/500 cents/, client.result(client.request("POST", "/v1/jobs", body)["id"]))
+    assert_nil client.wait(client.request("POST", "/v1/jobs", body)["id"], timeout: 15 * LEASE)
   end
 
   if Rails.gem_version >= Gem::Version.new("7.1")
-    def test_a_batch_warns_about_another_adapter_in_a_bulk_enqueue
-      jobs = [ReminderJob.new(1), job_class(:BulkElsewhereJob).new(1)]
-      assert_empty warnings { ActiveJob.perform_all_later(jobs) }
-      logged = warnings { assert_equal 1, client.batch { ActiveJob.perform_all_later(jobs) }.wait["members"] }
-      assert_equal ["BulkElsewhereJob"], logged.map { |line| line[/does not wait for (\w+)/, 1] }
+    def test_a_batch_raises_before_a_bulk_enqueue_sends_any_job_if_one_has_another_adapter
+      own, other = jobs = [job_class(:BulkJob, :kathikon).new(1), job_class(:BulkElsewhereJob).new(1)]
+      assert_raises(Kathikon::Invalid) { members { ActiveJob.perform_all_later(jobs) } }
+      assert_equal [0, 0], [stored(own.class), other.queue_adapter.count]
+      ActiveJob.perform_all_later(jobs)
+      assert_equal [1, 1], [stored(own.class), other.queue_adapter.count]
     end
   end
 
@@ -241,26 +275,34 @@ class RailsTest < Minitest::Test
   end
 
   if Rails.gem_version >= Gem::Version.new("7.2")
-    def test_a_job_that_a_transaction_keeps_out_of_its_batch_is_logged
-      SweepJob.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 ? :always : true
-      Kathikon.logger = Logger.new(log = StringIO.new)
-      Order.transaction { client.batch { SweepJob.set(queue: "idle").perform_later } }
-      assert_match(/SweepJob .* did not join batch/, log.string)
-    ensure
-      Kathikon.logger = nil
+    def test_a_batch_raises_before_a_transaction_defers_a_job_past_its_closing
+      job = deferred_class(:DeferredJob)
+      Order.transaction do
+        assert_match(/outside the transaction/, assert_raises(Kathikon::Invalid) { members { job.perform_later(1) } }.message)
+        assert_raises(Kathikon::Invalid) { members { Order.transaction(requires_new: true) { job.perform_later(1) } } }
+        job.perform_later(1)
+      end
+      assert_equal 1, stored(job)
     end
 
-    def test_a_batch_warns_about_another_adapter_if_rails_defers_the_enqueue
-      job = job_class(:DeferredElsewhereJob)
-      job.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 ? :always : true
-      assert_match(/does not wait for DeferredElsewhereJob/, warnings { Order.transaction { client.batch { job.perform_later(1) } } }.join)
+    def test_a_batch_accepts_a_transaction_inside_its_block_and_the_transaction_of_a_test
+      job = deferred_class(:CommittedJob)
+      fill = proc { [true, false].each { |commits| Order.transaction { job.perform_later(1) && !commits && raise(ActiveRecord::Rollback) } } }
+      assert_equal [1, 1], [members(&fill), Order.transaction(joinable: false) { members(&fill) }]
+    end
+
+    def test_a_batch_in_a_transaction_accepts_a_job_that_rails_does_not_defer
+      job = job_class(:ImmediateJob, :kathikon).tap { |one| one.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 && :never }
+      assert_equal 1, Order.transaction { members { job.perform_later(1) } }
     end
 
     def test_which_versions_defer_a_bulk_enqueue
-      job = job_class(:DeferredBulkJob, :kathikon).new(1).set(queue: "idle")
-      job.class.enqueue_after_transaction_commit = Rails::VERSION::MAJOR == 7 ? :always : true
+      job, defers = deferred_class(:DeferredBulkJob).new(1), Rails.gem_version >= Gem::Version.new("8.1.2")
       is_deferred = Order.transaction { ActiveJob.perform_all_later(job).then { job.provider_job_id.nil? } }
-      assert_equal [Rails.gem_version >= Gem::Version.new("8.1.2"), "DeferredBulkJob"], [is_deferred, client.get(job.provider_job_id)["worker"]]
+      assert_equal [defers, "DeferredBulkJob"], [is_deferred, client.get(job.provider_job_id)["worker"]]
+      assert_equal(1, members { Order.transaction { ActiveJob.perform_all_later(job.class.new(1)) } })
+      enclosed = -> { Order.transaction { members { ActiveJob.perform_all_later(job.class.new(1)) } } }
+      defers ? assert_raises(Kathikon::Invalid, &enclosed) : assert_equal(1, enclosed.call)
     end
 
     def test_retry_on_fails_the_same_job_if_a_hook_has_opened_a_transaction
@@ -350,15 +392,17 @@ class RailsTest < Minitest::Test
       end
       with_own_worker(job) { nil }
       assert_equal 1, seen.size
-      Kathikon::Worker.new(queues: [job.queue_name]).start { result(job) }
+      Kathikon::Worker.new(queues: [job.queue_name]).start { ending(job) }
       assert_equal orders.map(&:id), Array.new(seen.size) { seen.pop }
     end
   end
 
   def test_changed_code_is_loaded_again
-    source = "#{SHOP}/app/jobs/script_job.rb"
-    result(ScriptJob.perform_later)
-    File.write(source, File.read(source).sub('"version" => 1', '"version" => 2'))
-    assert_equal 2, result(ScriptJob.perform_later)["version"]
+    versions = -> { [result(ScriptJob.perform_later), VersionTask.enqueue.result(timeout: 15 * LEASE)].map { |value| value["version"] } }
+    assert_equal [1, 1], versions.call
+    %w[jobs/script_job tasks/version_task].map { |name| "#{SHOP}/app/#{name}.rb" }.each do |source|
+      File.write(source, File.read(source).sub('"version" => 1', '"version" => 2'))
+    end
+    assert_equal [2, 2], versions.call
   end
 end

@@ -36,6 +36,21 @@ class RescuingJob < StepJob
   end
 end
 
+if Gem::Specification.find_all_by_name("job-iteration").any?
+  require "job-iteration"
+  JobIteration.logger = ActiveJob::Base.logger
+
+  # Runs the test's block at its start and for each of four items.
+  class IteratingJob < ActiveJob::Base
+    include JobIteration::Iteration
+    retry_on StandardError, wait: 0, attempts: 3
+    on_start { StepJob.block.call(:start) }
+
+    def build_enumerator(cursor:) = enumerator_builder.array([1, 2, 3, 4], cursor: cursor)
+    def each_iteration(item) = StepJob.block.call(item)
+  end
+end
+
 # Tests what a continuation keeps between its runs, and when it runs again.
 class RailsContinuationsTest < Minitest::Test
   TIMEOUT = 30 * Integer(ENV.fetch("KTH_TIME_FACTOR", 1))
@@ -79,34 +94,41 @@ class RailsContinuationsTest < Minitest::Test
     client.get(id)
   end
 
-  def hours_to_wait(record) = ((record["scheduled_at_ms"] - record["inserted_at_ms"]) / 3_600_000.0).round
+  def hours_to_wait(record) = ((record["available_at_ms"] - record["inserted_at_ms"]) / 3_600_000.0).round
 
   def test_a_json_cursor_survives_a_shutdown_and_an_error
     [nil, IOError].each do |error|
       seen, record = resume_at(JSON_CURSORS, error: error)
-      assert_equal [JSON_CURSORS, "completed", []], [seen, record["state"], record["errors"]]
+      assert_equal [JSON_CURSORS, "completed", error ? JSON_CURSORS.size : 0], [seen, record["state"], record["errors"].size]
     end
-    refute_match(/WARN/, @log.string)
-  end
-
-  def test_state_that_cannot_be_saved_is_logged
-    seen, record = resume_at([1, Object.new], error: IOError)
-    assert_equal [[1, 1], "completed"], [seen, record["state"]]
-    assert_match(/WARN.*job #{record["id"]} \(StepJob\) is retried without .*Object/, @log.string)
   end
 
   unless CONVERTS_CURSORS
-    def test_symbols_in_a_cursor_become_strings
-      assert_equal ["b", %w[mail sms], { "page" => "c" }], resume_at([:b, %i[mail sms], { page: :c }]).first
-    end
-
-    # Some jobs expect the Date, and others its text, as from other backends. Both kinds can repeat their work from the earlier cursor.
-    def test_a_date_is_not_saved_as_a_cursor
-      [nil, IOError].each do |error|
-        seen, record = resume_at([1, Date.new(2027, 1, 3)], error: error)
-        assert_equal [[1, 1], "completed"], [seen, record["state"]]
-        assert_match(/Date/, error ? @log.string : record["errors"].last["reason"])
+    def test_any_other_cursor_returns_as_from_an_adapter_that_stores_json
+      cursors = [:b, { page: :c }, Date.new(2027, 1, 3), Time.utc(2027, 1, 4), BigDecimal("1.5")]
+      [nil, IOError, Kathikon::Snooze.new(0)].each do |error|
+        assert_equal ["b", { "page" => "c" }, "2027-01-03", "2027-01-04T00:00:00.000Z", "1.5"], resume_at(cursors, error: error).first
       end
+    end
+  end
+
+  def test_a_continuation_with_progress_outlasts_its_attempts
+    seen, record = resume_at([*1..25], error: IOError)
+    assert_equal [[*1..25], "completed"], [seen, record["state"]]
+  end
+
+  if defined?(IteratingJob)
+    def test_job_iteration_resumes_after_a_snooze_an_error_a_shutdown_and_a_stop
+      done, events = [], { 1 => -> { raise Kathikon::Snooze, 0 }, 2 => -> { raise Kathikon::Snooze, 0 }, 3 => -> { raise IOError },
+                           4 => -> { Kathikon.current.stop("shutdown") && raise(IOError) } }
+      StepJob.block = proc do |item|
+        events.delete(item)&.call
+        Kathikon.step("pay") { done << :pay } if item == 3
+        Kathikon.current.shutdown_probe = -> { item == 2 }
+        done << item
+      end
+      record = working { finish(IteratingJob.perform_later.provider_job_id) }
+      assert_equal [[:start, 1, 2, :pay, 3, 4], "completed", 1, nil], [done, record["state"], record["errors"].size, record["result"]]
     end
   end
 
@@ -129,8 +151,8 @@ class RailsContinuationsTest < Minitest::Test
     assert_equal 3, hours_to_wait(after_raising(Kathikon::Retry.new(after: 3.hours)))
   end
 
-  def test_an_error_without_a_valid_delay_waits_as_rails_requests
-    assert_equal [5, 5, 5], [IOError, Kathikon::Retry, Kathikon::Snooze.new("soon")].map { |error| hours_to_wait(after_raising(error)) }
+  def test_an_error_without_a_delay_waits_as_rails_requests
+    assert_equal [5, 5], [IOError, Kathikon::Retry].map { |error| hours_to_wait(after_raising(error)) }
   end
 
   def test_a_job_that_rescues_an_error_chooses_its_own_retry
@@ -138,7 +160,7 @@ class RailsContinuationsTest < Minitest::Test
     assert_equal([4, 4], records.map { |record| hours_to_wait(record) })
   end
 
-  def test_retry_on_still_decides_about_a_snooze_that_it_catches
-    assert_equal 2, hours_to_wait(after_raising(Kathikon::Snooze.new(1.hour), RetryingJob))
+  def test_retry_on_does_not_catch_a_snooze
+    assert_equal 1, hours_to_wait(after_raising(Kathikon::Snooze.new(1.hour), RetryingJob))
   end
 end

@@ -14,6 +14,7 @@ ActiveJob::Base.queue_adapter = :kathikon
 # Adds the fields that the test has set, as a tracer does, and returns the serialized job that it receives.
 class TracedJob < ActiveJob::Base
   class_attribute :fields
+  self.kathikon_result = true
 
   def serialize = super.merge(fields.call)
   def deserialize(data) = super.tap { @received = data }
@@ -107,14 +108,13 @@ class RailsKeysTest < Minitest::Test
     assert_equal 1, result(PayJob.perform_later.provider_job_id)
   end
 
-  def test_a_skipped_delayed_member_is_logged_only_if_its_class_or_arguments_differ
+  def test_a_skipped_delayed_member_raises_only_if_its_class_or_arguments_differ
     arguments = [{ amount: BigDecimal("1.5"), unit: :eur }]
     [1, 2].each { |hours| fill { TracedJob.set(wait: hours.hours).perform_later(*arguments) } }
     assert_empty @log.string
-    fill { TracedJob.set(wait: 3.hours).perform_later("secret") }
-    fill { PayJob.set(wait: 3.hours).perform_later(*arguments) }
-    assert_equal [["TracedJob", "other arguments"], ["PayJob", "the class TracedJob"]], @log.string.scan(/ERROR.* delayed (\w+).* has (.*?)\./)
-    refute_includes @log.string, "secret"
+    [TracedJob.new("other"), PayJob.new(*arguments)].each do |job|
+      assert_raises(Kathikon::Conflict) { client.batch(key: name) { job.enqueue(wait: 3.hours) } }
+    end
   end
 
   def test_a_user_who_may_not_read_the_skipped_members_gets_one_warning

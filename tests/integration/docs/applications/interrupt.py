@@ -112,7 +112,7 @@ class Application:
 
     def check_counts(self):
         for job in self.imports + self.others:
-            job.result(timeout=DEADLINE)
+            job.wait(timeout=DEADLINE)
         self.assertEqual(self.finished_batches(), [(6, 6)] * len(self.bills()))
         self.assertEqual(sql("SELECT id FROM products"), [*range(100, 160), *range(200, 260)])
         for file in 1, 2:
@@ -166,7 +166,7 @@ class Application:
         self.start_worker()
 
     def check_reservation(self, job):
-        job.result(timeout=DEADLINE)
+        job.wait(timeout=DEADLINE)
         record = client.get(job.id)
         self.assertEqual((record["attempts"], record["errors"]), (1, []))
         self.assertEqual(sql("SELECT attempt FROM bookings"), [1])
@@ -279,8 +279,8 @@ class Rails(Application, unittest.TestCase):
 
     def test_a_rerun_fills_its_own_batch(self):
         job = client.enqueue(self.job("BillJob", self.orders([1, 2])))
-        job.result(timeout=DEADLINE)
-        client.result(subprocess.check_output(["kathikon", "rerun", job.id], text=True).strip(), timeout=DEADLINE)
+        job.wait(timeout=DEADLINE)
+        client.wait(subprocess.check_output(["kathikon", "rerun", job.id], text=True).strip(), timeout=DEADLINE)
         self.assertEqual(self.finished_batches(), [(2, 2)] * 2)
 
 

@@ -10,6 +10,7 @@ class ScriptJob < ApplicationJob
   class Garbled < Slow; end
   class Interrupted < StandardError; end
 
+  self.kathikon_result = true
   queue_as :scripts
   retry_on Busy, wait: 0, attempts: 3
   retry_on(Slow, wait: 0, attempts: 2) { nil }

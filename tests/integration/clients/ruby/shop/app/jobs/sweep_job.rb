@@ -2,6 +2,7 @@
 
 # Works until the adapter says that the worker is stopping, and then saves its place, as a continuation does.
 class SweepJob < ApplicationJob
+  self.kathikon_result = true
   attr_accessor :resumed
 
   def serialize = super.merge("resumed" => resumed)
