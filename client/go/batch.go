@@ -93,13 +93,11 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 	if err := batch.validate(); err != nil {
 		return made, err
 	}
-	if err := c.checkCluster(batch.Then); err != nil {
-		return made, err
-	}
 	if batch.Then != nil {
-		then := *batch.Then
-		then.ID = "" // the cluster assigns the callback job's id
-		batch.Then = &then
+		then, err := c.template(*batch.Then)
+		if batch.Then = &then; err != nil {
+			return made, err
+		}
 	}
 	body := struct {
 		NewBatch
@@ -198,7 +196,7 @@ func (b *Batch) withKey(job NewJob) NewJob {
 		}
 	}
 	switch {
-	case job.Key != "" || job.ID != job.randomID:
+	case job.Key != "" || job.ID != job.generatedID:
 	case job.ID == "":
 		job.Key = b.nextKey()
 	default:
@@ -289,6 +287,6 @@ func (b *Batch) Wait(ctx context.Context) error {
 // jobs that were removed or that the user may not inspect. Members still counts those jobs. The order
 // is not fixed, and a job that changes its state meanwhile can be repeated or missed.
 func (b *Batch) Results(ctx context.Context, each func(*Info) error) error {
-	_, err := b.client.pages(ctx, "/v1/jobs?whole=true&limit=1000&batch="+url.QueryEscape(b.ID), each)
+	_, err := b.client.pages(ctx, "/v1/jobs?whole=true&limit=1000&batch="+url.QueryEscape(b.ID), asMember(each))
 	return err
 }

@@ -34,7 +34,7 @@ func (b BoundTask[A, R]) Find(id string) *Job[R] { return b.Task.Find(b.client, 
 // Handle works like [Task.Handle], but the worker serves the task's queue on the task's cluster. Each
 // cluster gets the worker's full concurrency.
 func (b BoundTask[A, R]) Handle(worker *Worker, do func(context.Context, A) (R, error), manner ...Manner) {
-	worker.handlers[taskKey{b.Task.Name, b.client}] = b.Task.handler(do, manner)
+	worker.register(taskKey{b.Task.Name, b.client}, b.Task.handler(do, manner))
 	for _, known := range worker.bound {
 		if known == b.client {
 			return
@@ -73,14 +73,14 @@ func forTask[T any](entries map[taskKey]T, name string, client *Client) (found T
 // clients of its cluster, each of which can have its own handler for the task.
 func (w *Worker) ownerOf(job *Info) *Client {
 	owner := w.client
-	if own, isKnown := w.handlers[taskKey{job.Task, owner}]; owner == nil || isKnown && own.queue == job.Queue {
+	if own, isKnown := w.handlers[taskKey{job.Task, owner}]; owner == nil || isKnown && own.queues[job.Queue] {
 		return owner
 	}
 	for _, client := range w.bound {
 		one, isKnown := w.handlers[taskKey{job.Task, client}]
 		if !isKnown || client.access() != w.client.access() || !client.sharesAddress(w.client) && !client.sharesCluster(w.client) {
 			continue
-		} else if one.queue == job.Queue {
+		} else if one.queues[job.Queue] {
 			return client
 		} else if _, hasUnbound := w.handlers[taskKey{job.Task, nil}]; !hasUnbound {
 			owner = client

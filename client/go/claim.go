@@ -73,7 +73,7 @@ func (e *engine) claimJobs(ctx context.Context, one *claim, message request) err
 
 // canClaim reports whether the worker has room for a new claim. The caller must hold the lock.
 func (e *engine) canClaim() bool {
-	hasRoom := (len(e.held)-e.prefetch.target)/2 < e.Concurrency && len(e.held)+e.claims.reserved < maxSessionJobs
+	hasRoom := (len(e.held)-e.overdue-e.prefetch.target)/2 < e.Concurrency && len(e.held)+e.claims.reserved < maxSessionJobs
 	isReady := e.session != "" && e.undecodable == nil && !e.quiet && e.starting == 0
 	return e.busy+e.claims.reserved < e.Concurrency && hasRoom && isReady && e.claims.canBegin()
 }

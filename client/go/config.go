@@ -62,7 +62,9 @@ func (c Config) withEnvironment() (_ Config, err error) {
 	var read settingReader
 	// A blank field stays as it is, so that it causes an error instead of selecting the variable.
 	c.URL, c.Token = or(read.clean("URL", c.URL), c.URL), or(read.clean("Token", c.Token), c.Token)
-	if c.Timeout <= 0 {
+	if c.Timeout < 0 {
+		return c, invalid("Timeout", "expected a positive duration, not %s", c.Timeout)
+	} else if c.Timeout == 0 {
 		// The default is longer than a failover, but shorter than a web server's timeout.
 		text := or(read.variable("KATHIKON_TIMEOUT"), "10s")
 		if c.Timeout, err = time.ParseDuration(text); err != nil || c.Timeout <= 0 {

@@ -80,16 +80,15 @@ type Change struct {
 
 // Declare applies queue settings and schedules, and returns the changes. Call it once per deployment.
 // Pauses are kept, and invalid input changes nothing.
-func (c *Client) Declare(ctx context.Context, declaration Declaration) ([]Change, error) {
+func (c *Client) Declare(ctx context.Context, declaration Declaration) (_ []Change, err error) {
 	queues, schedules := fields{}, fields{}
 	for name, settings := range declaration.Queues {
 		queues[name] = settings.body()
 	}
 	for name, schedule := range declaration.Schedules {
-		if err := c.checkCluster(&schedule.Job); err != nil {
+		if schedule.Job, err = c.template(schedule.Job); err != nil {
 			return nil, err
 		}
-		schedule.Job.ID = "" // the cluster assigns an id to each run
 		schedules[name] = schedule
 	}
 	body := fields{"queues": queues, "dry": declaration.DryRun}
@@ -100,6 +99,6 @@ func (c *Client) Declare(ctx context.Context, declaration Declaration) ([]Change
 		body["schedules"] = schedules
 	}
 	var response struct{ Changes []Change }
-	err := c.Request(ctx, http.MethodPost, "/v1/declare", body, &response)
+	err = c.Request(ctx, http.MethodPost, "/v1/declare", body, &response)
 	return response.Changes, err
 }

@@ -29,12 +29,3 @@ func (e *engine) stopExpired() error {
 	}
 	return nil
 }
-
-// warnIfLong logs the worker's first lease that is longer than its session.
-func (e *engine) warnIfLong(r *Running) {
-	if lifetime := e.environment.sessionLifetime(); r.lease() > lifetime && e.coordinator.hasLongLease.CompareAndSwap(false, true) {
-		r.markStarted()
-		e.log.Warn("kathikon: a lease ends early if the worker is cut off until its session expires; to keep the lease, raise KATHIKON_SESSION_TTL_MS",
-			"lease", r.lease(), "session", lifetime)
-	}
-}

@@ -7,7 +7,6 @@ import "time"
 const (
 	maxCheckpointBytes = 32 << 10
 	maxArgsBytes       = 1 << 20
-	maxResultBytes     = 64 << 10
 	maxReasonBytes     = 4096
 	maxTraceBytes      = 640
 	maxKeyBytes        = 255

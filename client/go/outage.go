@@ -101,15 +101,3 @@ func (c *Client) spoolAfter(err error, call *fileNames, jobs []encodedJob) error
 		return fmt.Errorf("%w (%s)", err, failure.Detail)
 	}
 }
-
-// waitForRelay blocks until a spooled job has reached the cluster.
-func (c *Client) waitForRelay(ctx context.Context, id string) error {
-	for {
-		_, err := c.Get(ctx, id)
-		if !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) {
-			return err
-		} else if !sleep(ctx, probeInterval) {
-			return &Error{Kind: ErrNotEnded, Detail: fmt.Sprintf("job %s is in the spool and has not reached the cluster yet", id), cause: ctx.Err()}
-		}
-	}
-}

@@ -50,7 +50,7 @@ func (e *engine) startPrefetched() {
 	for len(p.buffer) > 0 && e.busy+e.claims.reserved < e.Concurrency {
 		next := p.buffer[0]
 		p.buffer[0], p.buffer = nil, p.buffer[1:]
-		if next.StopReason() != "" {
+		if next.stopReason() != "" {
 			go e.giveBack(next)
 		} else {
 			e.busy++
@@ -71,7 +71,7 @@ func (e *engine) releasePrefetched() {
 // giveBack releases an unstarted job, which costs no attempt, or confirms its cancellation.
 func (e *engine) giveBack(r *Running) {
 	ending := &outcome{verb: "release"}
-	if r.StopReason() == "cancelled" {
+	if r.stopReason() == "cancelled" {
 		ending = failure(errors.New("the job was cancelled before it started"), "cancelled")
 	}
 	e.finish(r, ending)

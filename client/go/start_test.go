@@ -154,10 +154,12 @@ func (*blockingArgs) UnmarshalJSON([]byte) error { <-decoding; return nil }
 func TestBlockedApplicationCodeHoldsBackNeitherClaimsNorCompletions(t *testing.T) {
 	for name, prepare := range map[string]func(b *backlog, block func()){
 		"handler": func(b *backlog, block func()) {
+			delete(b.worker.handlers, taskKey{"odd", nil})
 			NewTask[any, any]("odd").Handle(b.worker, func(context.Context, any) (any, error) { block(); return nil, nil })
 		},
 		"UnmarshalJSON": func(b *backlog, _ func()) {
 			decoding = b.ended
+			delete(b.worker.handlers, taskKey{"odd", nil})
 			NewTask[*blockingArgs, any]("odd").Handle(b.worker, doNothing[*blockingArgs])
 		},
 		"Around": func(b *backlog, block func()) {
@@ -180,7 +182,6 @@ func TestBlockedApplicationCodeHoldsBackNeitherClaimsNorCompletions(t *testing.T
 			delete(b.worker.handlers, taskKey{name: "odd"})
 			b.worker.Log = hookedLog(block)
 		},
-		"warning of a long lease": func(b *backlog, block func()) { b.oddLease, b.worker.Log = 24*time.Hour, hookedLog(block) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBacklog(t, 100)

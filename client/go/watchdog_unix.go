@@ -178,5 +178,5 @@ func (r *Running) Run(program *exec.Cmd) error {
 	}
 	err := program.Wait()
 	kill() // kill leftover children; the process group id cannot have been reused this quickly
-	return err
+	return r.passOn(err)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"reflect"
 	"sync"
 	"time"
 )
@@ -47,21 +48,40 @@ type Worker struct {
 	exclusive    []string    // the queues that only one of several equivalent clients serves
 	environment  environment // of a running worker
 	handlers     map[taskKey]handler
+	mistake      error // the latest invalid call of Handle
 	discardHooks map[taskKey]discardHook
 	tried        *sync.Map // maps the id of each job that Try has not completed to its *memoryStore
 }
 
 type handler struct {
-	queue  string
-	do     func(context.Context, json.RawMessage) (any, error)
-	manner Manner
+	queues   map[string]bool
+	function reflect.Value // the application's function; unlike code pointers, these values tell closures apart
+	do       func(context.Context, json.RawMessage) (any, error)
+	manner   Manner
+}
+
+// register adds a handler. A handler that is already registered gains the new queue.
+func (w *Worker) register(key taskKey, one handler) {
+	if one.manner.TimeLimit < 0 {
+		w.mistake = invalid("TimeLimit", "expected a positive duration for task %s, not %s", key.name, one.manner.TimeLimit)
+	}
+	for _, client := range []*Client{key.client, nil, w.client} {
+		old, isKnown := w.handlers[taskKey{key.name, client}]
+		if !isKnown || or(client, w.client) != or(key.client, w.client) {
+			continue
+		} else if old.function != one.function || old.manner.TimeLimit != one.manner.TimeLimit || reflect.ValueOf(old.manner.Backoff) != reflect.ValueOf(one.manner.Backoff) {
+			w.mistake = invalid("Handle", "task %s has two different handlers; rename one task, or pass the same function value and Manner", key.name)
+		}
+		for queue := range old.queues {
+			one.queues[queue] = true
+		}
+	}
+	w.handlers[key] = one
 }
 
 // NewWorker returns a worker without starting it. The client may be nil if every task is a [BoundTask].
 func NewWorker(client *Client, config WorkerConfig) *Worker {
-	if config.Concurrency <= 0 {
-		config.Concurrency = 4
-	}
+	config.Concurrency = or(config.Concurrency, 4)
 	if config.Log == nil {
 		config.Log = defaultLogger()
 	}
@@ -73,7 +93,7 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 // Run processes jobs until the context is done, an operator stops the worker, or [Worker.Main]
 // receives a signal in the same process. Use Run to embed a worker in a larger program. At shutdown,
 // running jobs have the grace period to finish and are then requeued. Run returns an error only if
-// the worker has no handlers, if a setting is invalid, or if more handlers than it has slots are still
+// the worker has no handlers, if a handler or setting is invalid, or if more handlers than it has slots are still
 // running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
 	c, err := newCoordinator(ctx, w, true)

@@ -135,8 +135,10 @@ func testResultsThatCannotBeStored(t *testing.T, client *kathikon.Client) {
 	works(t, worker)
 	for name := range results {
 		id := must(client.Enqueue(ctx, kathikon.NewJob{Task: name, Options: queue})).ID
-		result, err := kathikon.NewTask[any, string](name).Find(client, id).Result(ctx)
-		expect(t, name+"  <nil> true", name, result, err, log.has("without its result job "+id))
+		job := kathikon.NewTask[any, string](name).Find(client, id)
+		_, err := job.Result(ctx)
+		expect(t, name+" true false <nil>", name, errors.Is(err, kathikon.ErrResultDropped), strings.Contains(fmt.Sprint(err), "boom"), job.Wait(ctx))
+		expect(t, "true true", bytes.Contains(must(client.Get(ctx, id)).Result, []byte("kathikon_dropped_result")), log.has("dropping the job's result job "+id))
 	}
 }
 

@@ -2,6 +2,7 @@ package kathikon_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
+	"kathikon.example/kathikon.git/client/go/testing/kathikontest"
 )
 
 func expectEnding(t *testing.T, value any, ending string) {
@@ -55,6 +57,44 @@ func TestJobsHideTheAccessTokenAndWaitsNameTheirCauses(t *testing.T) {
 	_, err = client.Wait(ctx, "8")
 	expectEnding(t, err, "see `kathikon show 8`")
 	expectEnding(t, batch.Wait(ctx), "see `kathikon batch show 7`")
+}
+
+func TestAnUnusableOptionIsRejectedBeforeAnythingIsSent(t *testing.T) {
+	client, recorder := kathikontest.Recorded(t)
+	ctx, task := soon(t), kathikon.NewTask[any, any]("import")
+	keyed := task.Job(nil, kathikon.Options{Key: "a"})
+	_, batchErr := client.Batch(ctx, kathikon.NewBatch{Then: &keyed}, nil)
+	_, timeoutErr := kathikon.NewClient(kathikon.Config{Timeout: -1})
+	failures := []error{batchErr, timeoutErr, client.Schedule(ctx, "daily", kathikon.Schedule{Cron: "0 6 * * *", Job: keyed})}
+	for _, options := range []kathikon.Options{{Unique: "\xe8"}, {Group: "\xe8"}, {Tags: []string{"\xe8"}}, {Unique: "a", UniqueFor: time.Hour, UniqueUntil: "start"}} {
+		_, err := task.Enqueue(ctx, client, nil, options)
+		failures = append(failures, err)
+	}
+	for _, config := range []kathikon.WorkerConfig{{Concurrency: -1}, {Grace: -1}} {
+		worker := kathikon.NewWorker(client, config)
+		task.Handle(worker, returning(nil, nil))
+		failures = append(failures, worker.Run(ctx))
+	}
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{})
+	task.Handle(worker, returning("email", nil))
+	task.On(client).Handle(worker, returning("sms", nil))
+	for i, err := range append(failures, worker.Run(ctx)) {
+		expect(t, fmt.Sprint(i, " true"), i, errors.Is(err, kathikon.ErrInvalid))
+	}
+	expect(t, "0 0", len(recorder.Jobs()), len(recorder.Calls()))
+}
+
+func TestARecordedMemberFailsOnlyWhenItsDroppedResultIsRead(t *testing.T) {
+	client, recorder := kathikontest.Recorded(t)
+	ctx, task, worker := soon(t), kathikon.NewTask[any, any]("export"), kathikon.NewWorker(client, kathikon.WorkerConfig{})
+	task.Handle(worker, returning(strings.Repeat("x", 70000), nil))
+	batch := must(client.Batch(ctx, kathikon.NewBatch{}, nil))
+	must(batch.Enqueue(ctx, task.Job(nil)))
+	must(0, recorder.Run(ctx, worker))
+	expectEnding(t, batch.Results(ctx, func(member *kathikon.Info) error {
+		expect(t, "completed 0", member.State, len(member.Result))
+		return member.DecodeResult(new(string))
+	}), "its result was dropped: the result has 70002 bytes, but the limit is 65536")
 }
 
 func TestANodeThatNeverAnswersSuggestsTheAccessToken(t *testing.T) {

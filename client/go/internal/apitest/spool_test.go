@@ -4,6 +4,7 @@ package kathikon_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -99,13 +100,11 @@ func TestOrderedJobsFollowASpooledJobOfTheSameCall(t *testing.T) {
 	expect(t, "1998 2", made.New, made.Spooled)
 }
 
-func TestAnUnusableSpoolInTheEnvironmentIsIgnoredWithOneWarning(t *testing.T) {
+func TestAnUnusableSpoolInTheEnvironmentIsAnError(t *testing.T) {
 	t.Setenv("KATHIKON_SPOOL", "/no/such/directory")
-	log := &lines{}
-	must(kathikon.NewClient(kathikon.Config{Log: log}))
-	must(kathikon.NewClient(kathikon.Config{Log: log}))
-	_, err := kathikon.NewClient(kathikon.Config{Spool: "/no/such/directory"})
-	expect(t, "1 true", strings.Count(log.text, "ignoring KATHIKON_SPOOL"), errors.Is(err, kathikon.ErrInvalid))
+	_, err := kathikon.NewClient(kathikon.Config{})
+	expect(t, "true true", errors.Is(err, kathikon.ErrInvalid), strings.Contains(fmt.Sprint(err), "KATHIKON_SPOOL"))
+	must(kathikon.NewClient(kathikon.Config{Spool: t.TempDir()}))
 }
 
 func TestAClientOfATestNodeIgnoresTheEnvironmentsSpool(t *testing.T) {

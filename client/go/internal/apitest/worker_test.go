@@ -336,7 +336,7 @@ func testProgress(t *testing.T, client *kathikon.Client) {
 // Nobody can end a goroutine from outside: when too many hang, the worker ends, so that the program can.
 func testHung(t *testing.T, client *kathikon.Client) {
 	ctx := soon(t)
-	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: 1})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: 1, Grace: time.Millisecond})
 	task := kathikon.NewTask[any, any]("hangs", kathikon.Options{Queue: "hung", MaxAttempts: 1})
 	over := make(chan struct{})
 	defer close(over)

@@ -3,6 +3,7 @@
 package kathikontest
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
+	"kathikon.example/kathikon.git/client/go/internal/dropped"
 )
 
 // Recorder collects the jobs and other requests that a program sends through a [Recorded] client.
@@ -176,7 +178,14 @@ func (r *Recorder) run(ctx context.Context, worker *kathikon.Worker, job kathiko
 			Reason  string
 		}{1, fmt.Sprint(err)})
 	} else if result != nil {
-		job.Result, _ = json.Marshal(result) // a worker also drops a result that is not JSON
+		var text bytes.Buffer
+		encoder := json.NewEncoder(&text)
+		encoder.SetEscapeHTML(false)
+		failure := encoder.Encode(result)
+		job.Result = bytes.TrimSpace(text.Bytes())
+		if cause := dropped.Check(job.Result, failure); cause != "" {
+			job.Result = dropped.Marker(cause)
+		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

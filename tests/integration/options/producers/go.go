@@ -55,7 +55,7 @@ type step struct {
 func (s step) send(ctx context.Context, client *kathikon.Client) (id string, err error) {
 	job := kathikon.NewTask[struct{}, any](s.Task, s.Defaults.converted()).Job(struct{}{}, s.Call.converted())
 	if s.Path == "set" {
-		job.Key = s.Late.Key
+		job.Options = kathikon.NewTask[any, any](s.Task, job.Options, s.Late.converted()).Options
 	}
 	switch s.Path {
 	case "bulk":

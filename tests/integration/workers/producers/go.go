@@ -11,6 +11,7 @@ import (
 	"os"
 	"reflect"
 	"strings"
+	"sync"
 	"time"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
@@ -19,19 +20,21 @@ import (
 type job struct {
 	Task    string
 	Args    any
-	Options struct {
-		kathikon.Options
-		Lease, Delay float64
-		At           int64
-		MaxAttempts  int        `json:"max_attempts"`
-		UniqueUntil  any        `json:"unique_until"`
-		IfFailed     string     `json:"if_failed"`
-		GroupLimit   int        `json:"group_limit"`
-		GroupOrdered bool       `json:"group_ordered"`
-		GroupRate    [2]float64 `json:"group_rate"`
-		ExpiresIn    float64    `json:"expires_in"`
-		ExpiresAt    int64      `json:"expires_at"`
-	}
+	Options options
+}
+
+type options struct {
+	kathikon.Options
+	Lease, Delay float64
+	At           int64
+	MaxAttempts  int        `json:"max_attempts"`
+	UniqueUntil  any        `json:"unique_until"`
+	IfFailed     string     `json:"if_failed"`
+	GroupLimit   int        `json:"group_limit"`
+	GroupOrdered bool       `json:"group_ordered"`
+	GroupRate    [2]float64 `json:"group_rate"`
+	ExpiresIn    float64    `json:"expires_in"`
+	ExpiresAt    int64      `json:"expires_at"`
 }
 
 func duration(seconds float64) time.Duration { return time.Duration(seconds*1000) * time.Millisecond }
@@ -43,8 +46,8 @@ func moment(seconds int64) time.Time {
 	return time.Unix(seconds, 0)
 }
 
-func (j job) build() kathikon.NewJob {
-	given, o := j.Options, j.Options.Options
+func (given options) converted() kathikon.Options {
+	o := given.Options
 	o.Lease, o.Delay, o.ExpiresIn = duration(given.Lease), duration(given.Delay), duration(given.ExpiresIn)
 	o.At, o.ExpiresAt = moment(given.At), moment(given.ExpiresAt)
 	o.MaxAttempts, o.IfFailed, o.GroupLimit, o.GroupOrdered = given.MaxAttempts, given.IfFailed, given.GroupLimit, given.GroupOrdered
@@ -52,7 +55,7 @@ func (j job) build() kathikon.NewJob {
 	o.UniqueUntil, _ = given.UniqueUntil.(string)
 	span, _ := given.UniqueUntil.(float64)
 	o.UniqueFor = duration(span)
-	return kathikon.NewJob{Task: j.Task, Args: j.Args, Options: o}
+	return o
 }
 
 // traceKey is the context key for the trace headers of a command.
@@ -68,7 +71,7 @@ func inject(ctx context.Context, carrier kathikon.Carrier) {
 func enqueue(ctx context.Context, client *kathikon.Client, do string, given []job) (any, error) {
 	var jobs []kathikon.NewJob
 	for _, one := range given {
-		jobs = append(jobs, one.build())
+		jobs = append(jobs, kathikon.NewJob{Task: one.Task, Args: one.Args, Options: one.Options.converted()})
 	}
 	if do == "bulk" {
 		return client.EnqueueMany(ctx, jobs)
@@ -79,13 +82,15 @@ func enqueue(ctx context.Context, client *kathikon.Client, do string, given []jo
 
 // arguments holds the arguments of all management calls.
 type arguments struct {
-	ID                             string
-	Name, Reason, Unique, Prefix   string
-	Queue, Task, Tag, Group, Batch json.RawMessage
-	States                         []string
-	Schedules                      map[string]kathikon.Schedule
-	Queues                         map[string]map[string]any
-	DryRun                         bool `json:"dry_run"`
+	ID                              string
+	Name, Reason, Unique, Prefix    string
+	Queue, Task, Tag, Group, Batch  json.RawMessage
+	States                          []string
+	Schedules                       map[string]kathikon.Schedule
+	Queues                          map[string]map[string]any
+	DryRun                          bool `json:"dry_run"`
+	Defaults, Options, Copy, Beside options
+	Endless, IDs                    []string
 }
 
 func text(raw json.RawMessage) (value string) {
@@ -146,17 +151,53 @@ func collect[Row any](each func(context.Context, func(*Row) error) error) (rows 
 	return rows, err
 }
 
+// submit builds a job, sets the later options in its fields, and enqueues it.
+func (a arguments) submit(ctx context.Context, client *kathikon.Client) (string, error) {
+	job := kathikon.NewTask[any, any]("t", a.Defaults.converted()).Job(nil, a.Options.converted())
+	for _, later := range []kathikon.Options{{ID: a.ID}, a.Copy.converted(), a.Beside.converted()} {
+		for from, i := reflect.ValueOf(later), 0; i < from.NumField(); i++ {
+			if !from.Field(i).IsZero() {
+				reflect.ValueOf(&job.Options).Elem().Field(i).Set(from.Field(i))
+			}
+		}
+	}
+	made, err := client.Enqueue(ctx, job)
+	return made.ID, err
+}
+
+var anyTask = kathikon.NewTask[any, any]("t")
+
+func (a arguments) results(ctx context.Context, client *kathikon.Client) ([]any, error) {
+	for _, id := range a.Endless {
+		go anyTask.Find(client, id).Wait(ctx)
+	}
+	var waits sync.WaitGroup
+	results := make([]any, len(a.IDs))
+	for i, id := range a.IDs {
+		waits.Add(1)
+		go func(i int, id string) {
+			defer waits.Done()
+			results[i], _ = anyTask.Find(client, id).Result(ctx)
+		}(i, id)
+	}
+	_, err := anyTask.Enqueue(ctx, client, nil, kathikon.Options{Queue: text(a.Queue)})
+	waits.Wait()
+	return results, err
+}
+
 func manage(client *kathikon.Client, call string, a arguments) (result any, err error) {
 	ctx, jobs := context.Background(), a.selection(client.Jobs())
 	switch call {
 	case "declare":
 		return client.Declare(ctx, a.declaration())
 	case "result":
-		job, err := client.Wait(ctx, a.ID)
-		if errors.Is(err, kathikon.ErrRefused) {
-			return "refused", nil
-		}
-		return job.Result, err
+		return anyTask.Find(client, a.ID).Result(ctx)
+	case "wait":
+		return nil, anyTask.Find(client, a.ID).Wait(ctx)
+	case "submit":
+		return a.submit(ctx, client)
+	case "results":
+		return a.results(ctx, client)
 	case "find":
 		return client.FindUnique(ctx, a.Unique, text(a.Queue))
 	case "queue":
@@ -192,6 +233,12 @@ func manage(client *kathikon.Client, call string, a arguments) (result any, err 
 func printResult(result any, err error) {
 	if errors.Is(err, kathikon.ErrInvalid) {
 		result = "invalid: " + err.Error()
+	} else if errors.Is(err, kathikon.ErrResultDropped) {
+		result = "dropped: " + strings.TrimPrefix(err.Error(), "kathikon: ")
+	} else if errors.As(err, new(*kathikon.JobError)) {
+		result = "failed: " + err.Error()
+	} else if errors.Is(err, kathikon.ErrRefused) {
+		result = "refused"
 	} else if err != nil {
 		result = err.Error()
 	}

@@ -70,10 +70,25 @@ func returns(result any, err error) func(context.Context, none) (any, error) {
 }
 
 func around(ctx context.Context, do func(context.Context) error) error {
-	if kathikon.Current(ctx).Task == "bad-hook" {
+	switch kathikon.Current(ctx).Task {
+	case "bad-hook":
 		panic("broken hook")
+	case "hook-skips":
+		return nil
+	case "hook-snoozes":
+		return kathikon.Snooze(time.Hour)
+	case "hook-retries":
+		return kathikon.RetryAfter(time.Hour, errors.New("busy"))
+	case "hook-discards":
+		return kathikon.Discard(errors.New("refunded"))
+	case "hook-fails":
+		_ = do(ctx)
+		return errors.New("broken hook")
 	}
 	err := do(ctx)
+	if os.Getenv("HOOK") == "hides" {
+		return nil
+	}
 	if err != nil && os.Getenv("AGAIN") != "" {
 		err = do(ctx)
 	}
@@ -98,6 +113,77 @@ func ends(ctx context.Context, _ none) (any, error) {
 	started(os.Getpid())
 	<-ctx.Done()
 	return nil, ctx.Err()
+}
+
+func slow(context.Context, none) (any, error) {
+	for started(os.Getpid()); ; time.Sleep(100 * time.Millisecond) {
+		if _, err := os.Stat(os.Getenv("STARTED") + ".go"); err == nil {
+			return nil, nil
+		}
+	}
+}
+
+func collect(ctx context.Context, _ none) (any, error) {
+	results := map[string]any{}
+	return results, kathikon.Current(ctx).Before(func(member *kathikon.Info) error {
+		var result any
+		fmt.Println(member)
+		err := member.DecodeResult(&result)
+		if errors.Is(err, kathikon.ErrResultDropped) {
+			result, err = "dropped", nil
+		}
+		results[member.Task] = result
+		return err
+	})
+}
+
+// stepCut returns a handler whose second step swallows the stop, through its own context or the handler's.
+func stepCut(usesOuter bool) func(context.Context, none) (any, error) {
+	return func(outer context.Context, _ none) (any, error) {
+		if _, err := kathikon.Step(outer, "first", func(context.Context) (int, error) { return 1, nil }); err != nil {
+			return nil, err
+		}
+		value, err := kathikon.Step(outer, "mail", func(ctx context.Context) (string, error) {
+			if usesOuter {
+				ctx = outer
+			}
+			_, _ = ends(ctx, none{})
+			return "half", nil
+		})
+		fmt.Println("the step returned", value)
+		return nil, err
+	}
+}
+
+// query uses a context for a moment, as a database call does.
+func query(ctx context.Context) {
+	own, done := context.WithTimeout(ctx, time.Millisecond)
+	defer done()
+	<-own.Done()
+}
+
+// pay runs a payment step that makes a query, and then ignores its context.
+func pay(ctx context.Context, args none) (any, error) {
+	return kathikon.Step(ctx, "charge", func(ctx context.Context) (string, error) {
+		query(ctx)
+		_, err := slow(ctx, args)
+		return "paid", err
+	})
+}
+
+// handleMistakes registers the handlers for MISTAKE and BOTH.
+func handleMistakes(worker *kathikon.Worker, queue string) {
+	switch twice := kathikon.NewTask[none, any]("twice"); os.Getenv("MISTAKE") {
+	case "two handlers":
+		twice.Handle(worker, returns("email", nil))
+		twice.Handle(worker, returns("sms", nil))
+	case "time limit":
+		twice.Handle(worker, slow, kathikon.Manner{TimeLimit: -1})
+	}
+	if both := returns("ok", nil); os.Getenv("BOTH") != "" {
+		kathikon.NewTask[none, any]("both", kathikon.Options{Queue: queue + "-3"}).Handle(worker, both)
+		kathikon.NewTask[none, any]("both", kathikon.Options{Queue: queue}).Handle(worker, both)
+	}
 }
 
 func runs(script string) func(context.Context, none) (any, error) {
@@ -156,15 +242,15 @@ func startSpan(ctx context.Context, _ kathikon.Span) (context.Context, func(erro
 }
 
 func main() {
-	config, hook := kathikon.Config{}, around
+	config := kathikon.Config{}
 	if os.Getenv("TRACER") != "" {
-		config.Tracing, hook = &kathikon.Tracing{Start: startSpan}, nil // a hook turns a late return into an error
+		config.Tracing = &kathikon.Tracing{Start: startSpan}
 	}
 	client, err := kathikon.NewClient(config)
 	if err != nil {
 		panic(err)
 	}
-	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: number("CONCURRENCY"), Grace: seconds("GRACE"), Around: hook})
+	worker := kathikon.NewWorker(client, kathikon.WorkerConfig{Concurrency: number("CONCURRENCY"), Grace: seconds("GRACE"), Around: around})
 	if os.Getenv("PREFETCH") != "" {
 		worker.Prefetch = number("PREFETCH")
 	}
@@ -206,6 +292,12 @@ func main() {
 		kathikon.NewTask[none, any](name, kathikon.Options{Queue: os.Getenv("QUEUE")}).Handle(worker, do, manner...)
 	}
 	handle("ok", returns("ok", nil))
+	handle("nothing", returns(nil, nil))
+	handle("collect", collect)
+	handleMistakes(worker, os.Getenv("QUEUE"))
+	for _, name := range []string{"hook-skips", "hook-snoozes", "hook-retries", "hook-discards", "hook-fails"} {
+		handle(name, func(context.Context, none) (any, error) { return fmt.Println("handler ran") })
+	}
 	handle("odd", func(context.Context, none) (any, error) {
 		return nil, kathikon.Discard(errors.New("no picture: caf\xe9"))
 	})
@@ -222,14 +314,8 @@ func main() {
 			}
 		}
 	})
-	handle("slow", func(context.Context, none) (any, error) {
-		started(os.Getpid())
-		for ; ; time.Sleep(100 * time.Millisecond) {
-			if _, err := os.Stat(os.Getenv("STARTED") + ".go"); err == nil {
-				return nil, nil
-			}
-		}
-	})
+	handle("slow", slow)
+	handle("overdue", slow, kathikon.Manner{TimeLimit: 200 * time.Millisecond})
 	handle("wait", ends)
 	handle("doomed", returns(nil, errors.New("boom")))
 	handle("doomed-now", returns(nil, kathikon.Discard(errors.New("boom"))))
@@ -332,6 +418,29 @@ func main() {
 	handle("step-handled", func(ctx context.Context, args none) (any, error) {
 		_, _ = step(strings.Repeat("x", 40000))(ctx, args)
 		return nil, errors.New("mail is down")
+	})
+	handle("step-ignored", func(ctx context.Context, args none) (any, error) {
+		_, _ = step(strings.Repeat("x", 40000))(ctx, args)
+		return nil, nil
+	})
+	handle("step-cut", stepCut(false))
+	handle("step-cut-outer", stepCut(true))
+	handle("step-deaf", func(ctx context.Context, args none) (any, error) {
+		earlier, done := context.WithTimeout(ctx, time.Hour) // is still open during the payment
+		defer done()
+		query(earlier)
+		if _, err := pay(ctx, args); err != nil {
+			return nil, err
+		}
+		return ends(ctx, args)
+	})
+	handle("step-payment", func(ctx context.Context, args none) (any, error) {
+		query(ctx)
+		return pay(ctx, args)
+	})
+	handle("step-beside", func(ctx context.Context, args none) (any, error) {
+		go kathikon.Step(ctx, "mail", func(ctx context.Context) (any, error) { return <-ctx.Done(), nil })
+		return pay(ctx, args)
 	})
 	handle("step-wrapped", func(ctx context.Context, args none) (any, error) {
 		_, err := step(strings.Repeat("x", 40000))(ctx, args)

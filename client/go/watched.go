@@ -1,0 +1,116 @@
+package kathikon
+
+import (
+	"context"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// watched is the context of a handler or a step. It detects whether its cancellation has been received,
+// in which case the code may have skipped some of its work.
+type watched struct {
+	context.Context
+	job        *Running        // nil in a step's context
+	source     <-chan struct{} // closed by the cancellation
+	done       chan struct{}   // closed with one value in its buffer, which the first receiver takes
+	start, end sync.Once
+	sawError   atomic.Bool
+}
+
+type watchedKey struct{}
+
+func watch(ctx context.Context, job *Running) *watched {
+	w := &watched{Context: ctx, job: job, source: ctx.Done(), done: make(chan struct{}, 1)}
+	if outer, ok := ctx.Value(watchedKey{}).(*watched); ok && w.source == outer.done {
+		w.source = outer.source // forwarding a cancellation does not count as receiving it
+	}
+	return w
+}
+
+func (w *watched) closeDone() {
+	w.end.Do(func() { w.done <- struct{}{}; close(w.done) })
+}
+
+// Done implements [context.Context].
+func (w *watched) Done() <-chan struct{} {
+	if w.job.noteCaller(); w.source == nil {
+		return nil
+	}
+	select {
+	case <-w.source:
+		w.closeDone()
+	default:
+		w.start.Do(func() { go func() { <-w.source; w.closeDone() }() })
+	}
+	return w.done
+}
+
+// Err implements [context.Context].
+func (w *watched) Err() error {
+	err := w.Context.Err()
+	if err != nil {
+		w.job.noteCaller()
+		w.sawError.Store(true)
+		w.closeDone()
+	}
+	return err
+}
+
+// Value implements [context.Context].
+func (w *watched) Value(key any) any {
+	if key == (watchedKey{}) {
+		return w
+	}
+	value := w.Context.Value(key)
+	if inner, ok := value.(context.Context); ok && inner.Err() != nil { // this is how context.Cause reads a cancellation
+		w.sawError.Store(true)
+	}
+	return value
+}
+
+func (w *watched) wasReceived() bool {
+	select {
+	case <-w.source:
+		w.closeDone() // waits for a concurrent call
+		return w.sawError.Load() || len(w.done) == 0
+	default:
+		return false
+	}
+}
+
+// noteCaller counts a use of the handler's context during a step, because a step's function can use that
+// context instead of its own. Code that only passes the cancellation on to another context does not count.
+func (r *Running) noteCaller() {
+	if r == nil || !r.countsUse.Load() {
+		return
+	}
+	pc, _, _, _ := runtime.Caller(2)
+	if name := runtime.FuncForPC(pc).Name(); !strings.Contains(name, "propagateCancel.func") && !strings.Contains(name, "/client/go.") {
+		r.countsUse.Store(false) // looking up the caller is slow, and one use is enough
+		r.uses.Add(1)
+	}
+}
+
+// hasReceivedStop reports whether a stop has reached the handler.
+func (r *Running) hasReceivedStop() bool {
+	handler := r.watched.Load()
+	return r.sawStop.Load() || r.stopReason() != "" && handler != nil && handler.wasReceived()
+}
+
+// watchStep returns the context for a step, and a function that reports whether a stop has cut the step short.
+func (r *Running) watchStep(ctx context.Context) (context.Context, func() bool) {
+	if r.engine == nil || r.stopReason() != "" && ctx.Value(cleanupKey{}) != nil {
+		return ctx, func() bool { return false }
+	}
+	own, uses := watch(ctx, nil), r.uses.Load()
+	r.countsUse.Store(true)
+	return own, func() bool {
+		if r.stopReason() != "" && own.wasReceived() {
+			r.sawStop.Store(true)
+			return ctx.Err() != nil // also tells an enclosing step
+		}
+		return r.uses.Load() != uses && r.hasReceivedStop()
+	}
+}
