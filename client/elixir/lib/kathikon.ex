@@ -9,7 +9,7 @@ defmodule Kathikon do
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
   alias Kathikon.{Batch, Checkpoint, Client, Coordinator, Enqueue, Error, Job, JSON, Options}
-  alias Kathikon.{Results, Routing, Settings, Shutdown, Subprocess, Transport}
+  alias Kathikon.{Results, Routing, Settings, Shutdown, Subprocess, Transport, Wait}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
@@ -60,17 +60,18 @@ defmodule Kathikon do
     * `:expires_at` - no attempt starts after this `DateTime`.
   """
   @spec insert(module() | String.t(), map(), keyword()) :: {:ok, Job.t()} | error()
-  def insert(worker, args, opts) do
-    {client, opts} = Keyword.pop(opts, :client)
-    insert(Job.build(worker, args, opts), client: client)
-  end
+  def insert(worker, args, opts), do: insert(Job.build(worker, args), opts)
 
   @doc """
   Enqueues a job built with `Kathikon.Job.build/3`, or a new job from a worker module and
-  arguments. See `insert/3`. A built job takes only the options `:batch` and `:client`.
+  arguments. See `insert/3`. Options beside a built job replace the job's own.
   """
   @spec insert(module() | String.t() | Job.t(), map() | keyword()) :: {:ok, Job.t()} | error()
-  def insert(%Job{} = job, opts), do: Enqueue.one(join(job, opts[:batch]), given_client(opts, [:batch]))
+  def insert(%Job{} = job, opts) do
+    client = given_client(opts, Job.option_names())
+    Enqueue.one(Job.put_options(job, Keyword.delete(opts, :client)), client)
+  end
+
   def insert(worker, args), do: insert(worker, args, [])
 
   @doc false
@@ -78,7 +79,7 @@ defmodule Kathikon do
 
   @doc """
   Enqueues any number of jobs built with `Kathikon.Job.build/3`, up to 1,000 per request. The
-  `:batch` option adds the jobs to a batch.
+  options of `insert/3`, except `:key` and `:id`, apply to every job.
 
   In the result, `new` counts the jobs that were created and `exists` counts the jobs that had
   been sent before. `duplicates` maps the id of each skipped job to the id of the job holding its
@@ -89,10 +90,11 @@ defmodule Kathikon do
   requests are sent, and the error names the rejected job.
   """
   @spec insert_all(Enumerable.t(), keyword()) :: {:ok, summary()} | error()
-  def insert_all(jobs, opts \\ []),
-    do: Enqueue.all(Stream.map(jobs, &join(&1, opts[:batch])), given_client(opts, [:batch]))
-
-  defp join(job, batch), do: if(batch, do: put_in(job.options[:batch], batch), else: job)
+  def insert_all(jobs, opts \\ []) do
+    client = given_client(opts, Job.option_names() -- [:key, :id])
+    opts = Keyword.delete(opts, :client)
+    Enqueue.all(if(opts == [], do: jobs, else: Stream.map(jobs, &Job.put_options(&1, opts))), client)
+  end
 
   @doc "Returns the full record of a job, or an error with the reason `:not_found`."
   @spec fetch(id(), keyword()) :: {:ok, Job.t()} | error()
@@ -125,50 +127,28 @@ defmodule Kathikon do
   @doc """
   Waits for a job to finish and returns `{:ok, result}` with the result of its `perform/1`.
 
-  The error reason is `:failed` if the job was discarded or cancelled, and `:timeout` if the job
-  is unfinished after `:timeout` seconds. By default this function waits indefinitely. For a job
-  with `outcome: :spooled`, it also waits until the job reaches the cluster.
+  The error reason is `:failed` if the job was discarded or cancelled, `:result_dropped` if its result
+  was too large or not JSON, and `:timeout` if the job is unfinished after `:timeout` seconds. By default
+  this function waits indefinitely. For a job with `outcome: :spooled`, it also waits until the job
+  reaches the cluster.
   """
   @spec result(id(), keyword()) :: {:ok, term()} | error()
-  def result(job, opts \\ []) do
+  def result(job, opts \\ []), do: with({:ok, job} <- completed(job, opts), do: Results.read(job))
+
+  defp completed(job, opts) do
     with {:ok, fields, ended} <- wait_until_finished(path(job), routed(opts, job), match?(%{outcome: :spooled}, job)) do
       job = Job.from_response(fields)
 
       cond do
-        job.state == :completed -> {:ok, job.result}
+        job.state == :completed -> {:ok, job}
         ended -> {:error, %{Error.new(:failed, Results.failure_message(job)) | job: job}}
         true -> {:error, %{Error.new(:timeout, Results.timeout_message(job)) | job: job}}
       end
     end
   end
 
-  # Returns the record of a job or batch once it has finished, or its current record at the timeout.
-  # Each long poll lasts at most 30 s, so that proxies do not time out. With several nodes the polls
-  # are shorter, so that a hung node is detected sooner.
-  defp wait_until_finished(path, opts, spooled) do
-    timeout = opts[:timeout] || :infinity
-    deadline = if timeout != :infinity, do: Transport.now() + Options.ms!(timeout, :timeout)
-    poll(client(opts, [:timeout]), path, deadline, spooled)
-  end
-
-  defp poll(client, path, deadline, spooled) do
-    most = if tl(client.nodes) == [], do: 30_000, else: 5000
-    left = if deadline, do: max(0, deadline - Transport.now()), else: most
-
-    case Transport.call(client, "GET", path, nil, wait: min(most, left)) do
-      {:ok, found} ->
-        ended = found["state"] in ~w(completed cancelled discarded succeeded failed)
-        if ended or left == 0, do: {:ok, found, ended}, else: poll(client, path, deadline, false)
-
-      {:error, %{reason: reason} = error} when spooled and reason in [:not_found, :unavailable] ->
-        Process.sleep(min(left, 500))
-        late = Error.new(:timeout, "the spooled job has not reached the cluster yet: #{error.message}")
-        if left == 0, do: {:error, late}, else: poll(client, path, deadline, spooled)
-
-      {:error, _} = error ->
-        error
-    end
-  end
+  defp wait_until_finished(path, opts, spooled),
+    do: Wait.until_finished(client(opts, [:timeout]), path, opts[:timeout], spooled)
 
   # ---- Batches and schedules ----
 
@@ -219,11 +199,18 @@ defmodule Kathikon do
   def batch_of(%Job{lease: lease}), do: lease[:batch]
 
   @doc """
-  Waits for a batch to finish and returns its state and counts, as a map in the format of the HTTP
-  API. The `:timeout` option works as in `result/2`.
+  Waits for a job or a batch to finish. The `:timeout` option works as in `result/2`.
+
+  For a `Kathikon.Job`, returns `:ok` once the job has completed, even if its result was dropped, and
+  otherwise the error of `result/2`. If you have only the job's id, pass `%Kathikon.Job{id: id}`.
+
+  For a batch's id, returns the batch's state and counts, as a map in the format of the HTTP API.
   """
-  @spec wait(String.t(), keyword()) :: {:ok, map()} | error()
-  def wait(batch, opts \\ []) do
+  @spec wait(Job.t() | String.t(), keyword()) :: :ok | {:ok, map()} | error()
+  def wait(job_or_batch, opts \\ [])
+  def wait(%Job{} = job, opts), do: done(completed(job, opts))
+
+  def wait(batch, opts) do
     with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts, false) do
       message = "batch #{batch} has not finished yet: #{found["completed"]} of #{found["members"]} jobs are completed"
       if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, "#{message}; see `kathikon batch show #{batch}`")}
@@ -233,6 +220,7 @@ defmodule Kathikon do
   @doc """
   Returns a stream with one `%{id:, worker:, state:, result:, error:}` map for each job in a
   batch. The order is not fixed, and a job that changes its state meanwhile can be repeated or missed.
+  If a job's result was dropped, `result` is a `Kathikon.Error` with the reason `:result_dropped`.
 
   The stream raises `Kathikon.Error` if jobs were removed or the user may not inspect them. Pass
   `partial: true` to skip missing jobs instead.
@@ -246,7 +234,11 @@ defmodule Kathikon do
   """
   @spec before(Job.t(), keyword()) :: Enumerable.t()
   def before(job, opts \\ [])
-  def before(%Job{lease: %{upstream: jobs}}, _), do: Enum.map(jobs, &Results.outcome/1)
+
+  def before(%Job{lease: %{upstream: jobs}}, opts) do
+    Options.validate!(opts, [:partial, :client])
+    Enum.map(jobs, &Results.outcome/1)
+  end
 
   def before(%Job{} = job, opts),
     do: Results.before(client(routed(opts, job), [:partial]), job.id, opts[:partial] == true)
@@ -289,13 +281,12 @@ defmodule Kathikon do
   # Returns the client for a call, after checking that the call's other options are in `known`.
   defp client(opts, known), do: given_client(opts, known) || Client.default()
 
-  defp given_client(opts, known),
-    do: Options.warn_unknown(opts, known ++ [:client], "an option of this function")[:client]
+  defp given_client(opts, known), do: Options.validate!(opts, known ++ [:client])[:client]
 
   # Returns the options with the client of an existing job's cluster, unless they name a client.
   defp routed(opts, %Job{} = job) do
     client = opts[:client] || Routing.of_job(job)
-    if client, do: put_in(opts || [], [:client], client), else: opts
+    if client, do: Keyword.put(opts, :client, client), else: opts
   end
 
   defp routed(opts, _), do: opts
@@ -336,18 +327,19 @@ defmodule Kathikon do
   cluster is full, the value is returned unsaved, and the next step saves it.
 
   Raises `ArgumentError` if the value is not JSON or the attempt has already used the name, and
-  otherwise raises like `save_checkpoint/2`. If the value can never be saved, and that error fails the
-  attempt, the job is not retried.
+  otherwise raises like `save_checkpoint/2`. If the value can never be saved, any failure of the
+  attempt is final.
 
   Exits instead of starting the step if the handler was asked to stop. A step with `cleanup: true` still
-  runs after a cancellation. The handler must trap exits for that, and has two seconds.
+  runs after a cancellation. The handler must trap exits for that, and has two seconds. If the function
+  itself receives the stop's exit signal, its value is returned but not saved.
 
   A rollback does not undo the save, so run a database transaction inside the step, not around it.
   """
   @spec step(Job.t(), String.t() | atom(), (() -> term()), [{:cleanup, boolean()}]) ::
           {:ok, term()} | tuple() | :error | :discard
   def step(%Job{} = job, name, function, options \\ []),
-    do: Checkpoint.step(job, to_string(name), function, Keyword.validate!(options, [:cleanup])[:cleanup])
+    do: Checkpoint.step(job, to_string(name), function, Options.validate!(options, [:cleanup])[:cleanup])
 
   @doc """
   Returns the running job's checkpoint, or `nil` if it has none. Even a first attempt can have one,
@@ -389,8 +381,9 @@ defmodule Kathikon do
     * `:grace` - the seconds that running jobs have to finish at shutdown. Defaults to 8. The
       grace periods of all workers in a program start together.
     * `:around` - a hook that wraps each job, in the job's process. It receives the job and a
-      function that runs the handler, and returns what `perform/1` would return. The hook can call
-      that function again. The function exits if the cluster has confirmed the loss of the lease.
+      function that runs the handler, and can call that function again. If the hook returns an error, a
+      snooze or a discard, that is the outcome. Otherwise the handler's last call decides, and the attempt fails
+      if there was no call. The function exits if a stop keeps the handler from completing the job.
     * `:name` - the name shown to operators. Defaults to `"elixir"`.
     * `:client` - the `Kathikon.Client` for modules without a `:client`. Defaults to the configured cluster.
     * `:health_file` - the path of a file for probes. The worker creates the file once it can claim

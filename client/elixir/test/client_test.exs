@@ -34,7 +34,7 @@ defmodule ClientTest do
     assert_raise Error, "the URL contains no node address", fn -> Client.new(url: ",") end
     assert_raise Error, "tls_ca: file /no/ca not found", fn -> Client.new(tls_ca: "/no/ca") end
 
-    assert_raise ArgumentError, "uri is not a client option; did you mean url?", fn ->
+    assert_raise ArgumentError, "unknown option :uri; did you mean :url?", fn ->
       Client.new(uri: "http://queue1")
     end
 

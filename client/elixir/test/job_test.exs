@@ -4,12 +4,6 @@ defmodule Shop.Mail do
   def perform(_), do: :ok
 end
 
-defmodule Shop.Endless do
-  use Kathikon.Worker, time_limit: :infinity
-  @impl true
-  def perform(_), do: :ok
-end
-
 defmodule JobTest do
   use ExUnit.Case, async: true
   alias Kathikon.{Job, Testing}
@@ -58,7 +52,7 @@ defmodule JobTest do
   end
 
   test "what is no option or no JSON is refused" do
-    assert_raise ArgumentError, ~r/delay is not a job option/, fn -> Job.build(Shop.Mail, %{}, delay: 3) end
+    assert_raise ArgumentError, ~r/unknown option :delay;/, fn -> Job.build(Shop.Mail, %{}, delay: 3) end
 
     assert_raise ArgumentError, ~r/job.args.to is not JSON serializable/, fn ->
       Kathikon.insert(Shop.Mail, %{to: self()})
@@ -69,13 +63,6 @@ defmodule JobTest do
     end
   end
 
-  test "an unknown option is logged once" do
-    Logs.subscribe()
-    for _ <- 1..2, do: assert({:ok, _} = Kathikon.insert_all([], bacth: 1))
-    Logs.await("bacth is not an option of this function; did you mean batch?")
-    refute_received {:log, "kathikon: ignoring an option: bacth" <> _}
-  end
-
   test "unknown and invalid options are rejected before anything is sent" do
     worker = &Kathikon.child_spec([workers: [Shop.Mail]] ++ &1)
 
@@ -84,11 +71,16 @@ defmodule JobTest do
           {fn -> Job.build(Shop.Mail, %{}, schedule_in: {5, :minutes}) end,
            "schedule_in: expected a number of seconds"},
           {fn -> Job.build(Shop.Mail, %{}, rate_limit: 5) end, "a rate limit is a queue setting"},
-          {fn -> worker.(concurrent: 1) end, "did you mean concurrency?"},
+          {fn -> worker.(concurrent: 1) end, "did you mean :concurrency?"},
+          {fn -> Kathikon.insert_all([], bacth: 1) end, "unknown option :bacth; did you mean :batch?"},
+          {fn -> Kathikon.insert_all([], key: "a") end, "unknown option :key"},
+          {fn -> Kathikon.batch([then: Job.build(Shop.Mail, %{}, key: "a")], & &1) end, "omit the options key and id"},
+          {fn -> Job.build(Shop.Mail, %{}, key: "a", id: Job.new_id()) end, "key and id conflict"},
+          {fn -> worker.(grace: -1) end, "grace: expected 0 to"},
           {fn -> worker.(concurrency: "10") end, ~s(concurrency: expected a number of jobs, got: "10")},
           {fn -> worker.(grace: :infinity) end, "grace: expected 0 to"},
           {fn -> worker.(around: & &1) end, "around: expected a function with 2 arguments"},
-          {fn -> Kathikon.child_spec(workers: [Shop.Endless]) end, "time_limit of Shop.Endless: expected a number"}
+          {fn -> Kathikon.Worker.check!(time_limit: :infinity) end, "time_limit: expected a number"}
         ] do
       assert assert_raise(ArgumentError, call).message =~ message
     end

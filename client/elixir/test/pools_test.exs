@@ -30,13 +30,6 @@ defmodule Doomed do
   end
 end
 
-defmodule Misconfigured do
-  use Kathikon.Worker, queue: :misconfigured, client: :billing, on_discard: :log
-
-  @impl true
-  def perform(_), do: :discard
-end
-
 defmodule WrongClient do
   use Kathikon.Worker, queue: :misconfigured, client: &Map.new/0
 
@@ -104,18 +97,15 @@ defmodule PoolsTest do
     end
   end
 
-  test "a worker ignores an invalid client or hook of a module, but an insert needs a valid client" do
-    Logs.subscribe()
-    start_supervised!({Kathikon, workers: [Misconfigured, WrongClient]})
-    Logs.await("ignoring on_discard of Misconfigured")
-    assert Kathikon.DiscardHook.new(Misconfigured, %Job{}, {:killed, :time_limit}) == nil
-
-    for module <- [Misconfigured, WrongClient] do
-      Logs.await("ignoring client of #{inspect(module)}")
-      {:ok, job} = Kathikon.insert(inspect(module), %{}, queue: :misconfigured)
-      assert {:error, %{job: %{state: :discarded}}} = Kathikon.result(%{job | worker: module})
-      assert_raise ArgumentError, ~r/returns a Kathikon.Client/, fn -> Kathikon.insert(module, %{}) end
+  test "an invalid client or hook of a module is rejected" do
+    for {name, _} = option <- [client: :billing, on_discard: :log] do
+      assert_raise ArgumentError, ~r/\A#{name}: expected a function/, fn ->
+        defmodule Misconfigured, do: use(Kathikon.Worker, [option])
+      end
     end
+
+    for call <- [fn -> Kathikon.child_spec(workers: [WrongClient]) end, fn -> Kathikon.insert(WrongClient, %{}) end],
+        do: assert_raise(ArgumentError, ~r/returns a Kathikon.Client/, call)
   end
 
   test "the test node replaces the real cluster of a task" do
@@ -151,7 +141,7 @@ defmodule PoolsTest do
     spool = System.tmp_dir!()
     Application.put_env(:kathikon, :spool, spool)
     on_exit(fn -> Application.delete_env(:kathikon, :spool) end)
-    assert {Charge.billing().spool, Routing.of_task(Charge).spool} == {spool, nil}
+    assert {Charge.billing().spool, Routing.of_task!(Charge).spool} == {spool, nil}
     assert {:error, %{reason: :invalid}} = Spool.insert(job, spool)
   end
 

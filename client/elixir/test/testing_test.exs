@@ -64,8 +64,8 @@ defmodule TestingTest do
   end
 
   test "jobs run inside the hook, and a job that inserts itself is stopped" do
-    assert [%{result: 2}] =
-             drain(fn -> Kathikon.insert(Step, %{n: 1}) end, around: fn _, run -> {:ok, elem(run.(), 1) + 1} end)
+    assert [%{state: :discarded, errors: [%{reason: "1"}]}] =
+             drain(fn -> Kathikon.insert(Step, %{n: 1}) end, around: fn _, run -> {:error, "#{elem(run.(), 1)}"} end)
 
     assert_raise RuntimeError, ~r/more than 5 jobs ran/, fn ->
       drain(fn -> Kathikon.insert(Step, %{again: 1}) end, limit: 5)

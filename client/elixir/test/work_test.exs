@@ -74,7 +74,7 @@ defmodule WorkTest do
     :ok
   end
 
-  defp around(%{tags: ["wrap"]}, perform), do: with({:ok, result} <- perform.(), do: {:ok, [result]})
+  defp around(%{tags: ["wrap"]}, perform), do: {:ok, perform.()}
   defp around(%{tags: ["exit"]}, _), do: exit(:in_hook)
 
   defp around(%{tags: ["commit"]}, perform) do
@@ -186,16 +186,17 @@ defmodule WorkTest do
   end
 
   test "work that succeeded is completed even if its result cannot be stored" do
-    Logs.subscribe()
     deep = Enum.reduce(1..2000, [], fn _, list -> [list] end)
 
-    for {result, warning} <- [
-          {DateTime.utc_now(), "is completed without a result: the result is not JSON serializable"},
-          {String.duplicate("x", 70_000), "the result has 70002 bytes; the limit is 65536"},
-          {deep, "cannot report the outcome"}
+    for {result, cause} <- [
+          {{:secret, 7}, "the result is not JSON"},
+          {String.duplicate("x", 70_000), "the result has 70002 bytes, but the limit is 65536"},
+          {deep, "the cluster rejected the result"}
         ] do
-      assert Kathikon.result(ask(fn _ -> {:ok, result} end)) == {:ok, nil}
-      Logs.await(warning)
+      job = ask(fn _ -> {:ok, result} end)
+      assert {:error, %Error{reason: :result_dropped, message: message}} = Kathikon.result(job)
+      assert message =~ cause and not (message =~ "secret")
+      assert Kathikon.wait(job) == :ok
     end
   end
 
@@ -220,7 +221,7 @@ defmodule WorkTest do
     for _ <- 1..4, do: :ok = Kathikon.retry(state(job, :retryable))
     assert Enum.map(state(job, :completed).errors, & &1.reason) == ["busy", "busy", "busy", "busy"]
     send(pid, :go)
-    assert Kathikon.result(bystander) == {:ok, [1]}
+    assert Kathikon.result(bystander) == {:ok, 1}
   end
 
   test "a reason includes the causes of an exception" do

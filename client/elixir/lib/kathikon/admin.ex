@@ -54,7 +54,7 @@ defmodule Kathikon.Admin do
   end
 
   defp queue_body(settings) do
-    settings = Options.validate!(Enum.to_list(settings), @settings, "a queue setting")
+    settings = Options.validate!(Enum.to_list(settings), @settings)
     settings |> Enum.flat_map(&setting/1) |> Map.new()
   end
 

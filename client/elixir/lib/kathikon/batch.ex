@@ -17,7 +17,7 @@ defmodule Kathikon.Batch do
 
   @spec run(keyword(), (String.t() -> any())) :: {:ok, String.t()} | {:error, term()}
   def run(options, fill) do
-    options = options |> Options.warn_unknown(@options, "a batch option") |> Enum.reject(&(elem(&1, 1) == nil))
+    options = options |> Options.validate!(@options) |> Enum.reject(&(elem(&1, 1) == nil))
     duplicates = Options.check!(options[:duplicates] || :warn, :duplicates, ":warn or :error", &(&1 in [:warn, :error]))
     client = options[:client] || Client.default()
     if options[:then], do: Routing.for_insert!(options[:then].worker, client)
@@ -110,7 +110,7 @@ defmodule Kathikon.Batch do
 
   defp rename(job, batch) do
     if !new_id(batch, job.id), do: :ets.insert_new(batch.positions, {job.id, Job.id_of_key(next_key(batch))})
-    Job.put_id(job, new_id(batch, job.id))
+    Job.put_derived_id(job, new_id(batch, job.id))
   end
 
   defp new_id(batch, id), do: Enum.find_value(:ets.lookup(batch.positions, id), &elem(&1, 1))

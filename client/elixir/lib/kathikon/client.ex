@@ -43,7 +43,7 @@ defmodule Kathikon.Client do
   """
   @spec new(keyword()) :: t()
   def new(options \\ []) do
-    options = Options.validate!(options, @settings, "a client option")
+    options = Options.validate!(options, @settings)
     turns = options[:url] == nil
     owns_spool = turns or options[:spool] != nil
     options = Keyword.merge(Application.get_all_env(:kathikon), options)
@@ -53,7 +53,7 @@ defmodule Kathikon.Client do
     nodes = if url, do: nodes(url, 7680), else: from_client_ports(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
     if nodes == [], do: raise(new(:invalid, "the URL contains no node address"))
     timeout = timeout(options[:timeout] || variable(:timeout))
-    spool = spool!(options[:spool]) || environment_spool(variable(:spool))
+    spool = spool!(options[:spool], "spool") || spool!(variable(:spool), "KATHIKON_SPOOL")
 
     client = %__MODULE__{
       nodes: nodes,
@@ -89,16 +89,9 @@ defmodule Kathikon.Client do
 
   defp variable(key), do: Text.variable!(List.to_string(@variables[key]))
 
-  defp spool!(directory) do
-    if directory && not Sandbox.active?(), do: Spool.check!(directory)
+  defp spool!(directory, setting) do
+    if directory && not Sandbox.active?(), do: Spool.check!(directory, setting)
     directory
-  end
-
-  # The variable may be meant for other programs.
-  defp environment_spool(directory) do
-    spool!(directory)
-  rescue
-    error in Kathikon.Error -> Options.warn("ignoring KATHIKON_SPOOL: " <> error.message)
   end
 
   defp timeout(nil), do: @timeout_ms

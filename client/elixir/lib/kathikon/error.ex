@@ -13,6 +13,7 @@ defmodule Kathikon.Error do
     * `:conflict` - the current state forbids the call.
     * `:unreadable` - the response could not be decoded.
     * `:failed` - the awaited job was discarded or cancelled.
+    * `:result_dropped` - the job has completed, but its result was too large or not JSON.
     * `:timeout` - the awaited job or batch has not finished yet.
     * `:gone` - some results are missing.
 
@@ -25,7 +26,7 @@ defmodule Kathikon.Error do
 
   @type refusal() :: :invalid | :refused | :not_found | :conflict | :full
   @type t() :: %Kathikon.Error{
-          reason: refusal() | :unavailable | :unknown | :unreadable | :failed | :timeout | :gone,
+          reason: refusal() | :unavailable | :unknown | :unreadable | :failed | :result_dropped | :timeout | :gone,
           message: String.t(),
           type: String.t(),
           status: non_neg_integer(),

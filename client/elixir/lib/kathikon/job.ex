@@ -79,10 +79,16 @@ defmodule Kathikon.Job do
   @options [:queue, :priority, :max_attempts, :lease, :tags, :meta, :schedule_in, :schedule_at, :key, :id, :unique] ++
              [:unique_until, :replace, :after, :if_failed, :batch] ++
              [:group, :group_limit, :group_ordered, :group_rate, :expires_in, :expires_at]
+  @forms [schedule_in: :schedule_at, expires_in: :expires_at, group_limit: :group_ordered]
+  @other_form Map.new(@forms ++ for({one, other} <- @forms, do: {other, one}))
+  # The keys of a request for the options that have another name there.
+  @sent_as ~w(lease schedule_in schedule_at expires_in expires_at)a
+           |> Map.new(&{&1, [:"#{&1}_ms"]})
+           |> Map.merge(%{unique: [:unique_key], replace: [:unique_replace]})
+           |> Map.put(:group_rate, [:group_rate_count, :group_rate_period_ms])
   # The keys of a request that the `options` field holds.
-  @sent_options [:max_attempts, :lease_ms, :schedule_in_ms, :schedule_at_ms, :unique_key, :unique_until] ++
-                  [:unique_replace, :after, :if_failed, :batch, :group_limit, :group_ordered] ++
-                  [:group_rate_count, :group_rate_period_ms, :expires_in_ms, :expires_at_ms]
+  @sent_options [:max_attempts, :unique_until, :after, :if_failed, :batch, :group_limit, :group_ordered] ++
+                  Enum.concat(Map.values(@sent_as))
 
   @doc """
   Returns the default backoff in seconds after the given attempt.
@@ -124,8 +130,35 @@ defmodule Kathikon.Job do
   @spec build(module(), map(), keyword()) :: t()
   def build(worker, args, opts \\ []) do
     own = if has_options?(worker), do: worker.__job__(), else: []
-    options = own |> Keyword.merge(opts) |> Options.validate!(@options, "a job option")
-    Enum.reduce(options, %__MODULE__{id: new_id(), worker: worker, args: args}, &option/2)
+    %__MODULE__{id: new_id(), worker: worker, args: args} |> put_options(own) |> put_options(opts)
+  end
+
+  @doc false
+  # Applies options to a job. An option replaces its earlier value in either form, and nil clears it.
+  @spec put_options(t(), keyword()) :: t()
+  def put_options(job, options) do
+    options = options |> Options.validate!(@options) |> Enum.sort_by(&(elem(&1, 0) == :schedule_at))
+    replaced = for {name, value} <- options, cleared <- [name, value && @other_form[name]], cleared, do: cleared
+    given = Enum.reject(options, &(elem(&1, 1) == nil))
+    Enum.reduce(given, Enum.reduce(replaced, job, &clear/2), &option/2)
+  end
+
+  defp clear(name, job) when name in [:queue, :priority, :tags, :meta, :group],
+    do: Map.put(job, name, Map.fetch!(%__MODULE__{}, name))
+
+  defp clear(name, job) when name in [:id, :key] do
+    is_set = if name == :id, do: is_binary(job.options[:id]), else: job.options[:id] == :derived
+    if is_set, do: %{job | id: new_id(), options: Map.delete(job.options, :id)}, else: job
+  end
+
+  defp clear(name, job) do
+    {old, options} = Map.split(job.options, Map.get(@sent_as, name, [name]))
+
+    cond do
+      name == :max_attempts -> %{job | options: options, max_attempts: 20}
+      old == %{} or name not in [:schedule_in, :schedule_at] -> %{job | options: options}
+      true -> %{job | options: options, state: :available, scheduled_at: nil, available_at: nil}
+    end
   end
 
   @doc false
@@ -152,8 +185,10 @@ defmodule Kathikon.Job do
   end
 
   defp option({name, value}, job) when name in [:queue, :priority, :tags, :meta], do: Map.put(job, name, value)
-  defp option({:id, id}, job), do: put_id(job, id)
-  defp option({:key, key}, job), do: put_id(job, id_of_key(key))
+  defp option({:id, id}, %{options: %{id: :derived}} = job), do: same_id!(job, id)
+  defp option({:id, id}, job), do: send_with(%{job | id: id}, :id, id)
+  defp option({:key, key}, %{options: %{id: id}} = job) when id != :derived, do: same_id!(job, id_of_key(key))
+  defp option({:key, key}, job), do: put_derived_id(job, id_of_key(key))
   defp option({:max_attempts, count}, job), do: send_with(%{job | max_attempts: count}, :max_attempts, count)
 
   defp option({:schedule_at, at}, job) do
@@ -183,7 +218,6 @@ defmodule Kathikon.Job do
 
   defp option({name, value}, job) when name in [:if_failed, :batch], do: send_with(job, name, value)
 
-  defp option({name, nil}, job) when name in [:group, :group_limit, :group_rate, :expires_in, :expires_at], do: job
   defp option({:group_ordered, ordered}, job), do: if(ordered, do: send_with(job, :group_ordered, ordered), else: job)
   defp option({:group_limit, limit}, job), do: send_with(job, :group_limit, limit)
   defp option({:expires_in, seconds}, job), do: send_with(job, :expires_in_ms, Options.ms!(seconds, :expires_in))
@@ -201,6 +235,14 @@ defmodule Kathikon.Job do
   defp option({:expires_at, at}, job) do
     Options.check!(at, :expires_at, "a DateTime", &is_struct(&1, DateTime))
     send_with(job, :expires_at_ms, DateTime.to_unix(at, :millisecond))
+  end
+
+  defp same_id!(job, id) do
+    [one, other] = for text <- [job.id, id], do: "#{text}" |> String.replace("-", "") |> String.downcase()
+
+    if one == other,
+      do: job,
+      else: raise(ArgumentError, "a key determines the job's id, so the options key and id conflict")
   end
 
   defp send_with(job, name, value), do: %{job | options: Map.put(job.options, name, value)}
@@ -221,9 +263,9 @@ defmodule Kathikon.Job do
     do: is_atom(module) and Code.ensure_loaded?(module) and function_exported?(module, :__job__, 0)
 
   @doc false
-  # Sets an explicit id. The copy in `options` keeps a batch with a key from replacing the id.
-  @spec put_id(t(), String.t()) :: t()
-  def put_id(job, id), do: send_with(%{job | id: id}, :id, id)
+  # Sets the id of a key. `options.id` is absent for a random id, which a batch with a key replaces.
+  @spec put_derived_id(t(), String.t()) :: t()
+  def put_derived_id(job, id), do: send_with(%{job | id: id}, :id, :derived)
 
   @doc false
   # Derives the id as a node does from an `Idempotency-Key`: the first 16 bytes of the key's
@@ -297,21 +339,24 @@ defmodule Kathikon.Job do
   def label(job), do: "job #{job.id} (#{name(job.worker)})"
 
   @doc false
-  # Returns the request body without an id, for schedules and callback jobs. The cluster assigns
-  # their ids.
-  def later_body(job) do
+  # Returns the request body without an id, for schedules and callback jobs.
+  def later_body(%{options: %{id: _}}),
+    do:
+      raise(ArgumentError, "the cluster assigns the id of a scheduled or callback job, so omit the options key and id")
+
+  def later_body(job), do: Map.delete(body(job), :id)
+
+  @doc false
+  def body(job) do
     optional =
       for {name, value} when value not in [nil, []] <- [meta: job.meta, tags: job.tags, group: Map.get(job, :group)],
-          into: Map.delete(job.options, :id),
+          into: Map.put(job.options, :id, job.id),
           do: {name, value}
 
     # Omit the default, so that the queue's setting applies.
     optional = if job.max_attempts == 20, do: optional, else: Map.put(optional, :max_attempts, job.max_attempts)
     Map.merge(optional, %{worker: name(job.worker), queue: job.queue, args: job.args, priority: job.priority})
   end
-
-  @doc false
-  def body(job), do: Map.put(later_body(job), :id, job.id)
 
   @doc false
   # Lazily splits {job, encoded job} pairs into lists within both limits. A job that exceeds

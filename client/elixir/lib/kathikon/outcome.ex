@@ -48,13 +48,24 @@ defmodule Kathikon.Outcome do
   # The work has succeeded, so a result that cannot be stored does not fail the job.
   defp result_fields(result, job) do
     size = byte_size(JSON.encode!(result, "the result"))
-    if size > @result_bytes, do: raise(ArgumentError, "the result has #{size} bytes; the limit is #{@result_bytes}")
-    %{result: result}
+
+    if size > @result_bytes,
+      do: drop(job, "the result has #{size} bytes, but the limit is #{@result_bytes}"),
+      else: %{result: result}
   rescue
+    # The error's message shows the value, so only the log gets it.
     error in ArgumentError ->
-      Logger.warning("kathikon: #{Job.label(job)} is completed without a result: #{error.message}")
-      %{}
+      drop(job, "the result is not JSON: it contains a struct, a tuple or another such term", error)
   end
+
+  defp drop(job, cause, error \\ nil) do
+    Logger.warning("kathikon: dropping the result of #{Job.label(job)}: #{if error, do: error.message, else: cause}")
+    marker(cause)
+  end
+
+  # Returns the fields of a completion whose result was dropped.
+  @spec marker(String.t()) :: map()
+  def marker(cause), do: %{result: %{kathikon_dropped_result: cause}}
 
   @spec fail(term(), map()) :: t()
   def fail(reason, more \\ %{}), do: {:fail, Map.put(more, :reason, JSON.valid(Reason.returned(reason), @reason_bytes))}
@@ -102,7 +113,8 @@ defmodule Kathikon.Outcome do
   end
 
   # Returns the outcome to send instead of a rejected one, or nil if there is no simpler outcome.
-  defp simplify({:complete, %{result: _}}, _), do: {:complete, %{}}
+  defp simplify({:complete, %{result: %{kathikon_dropped_result: _}}}, _), do: {:complete, %{}}
+  defp simplify({:complete, %{result: _}}, _), do: {:complete, marker("the cluster rejected the result")}
   defp simplify({:fail, %{reason: "the cluster rejected the outcome: " <> _}}, _), do: nil
 
   defp simplify({_, fields}, why),

@@ -2,7 +2,7 @@ defmodule Kathikon.Recorder do
   @moduledoc false
   # An in-memory substitute for the cluster, behind Kathikon.Testing. It answers the requests that
   # create jobs and batches, and can run the jobs in dependency order.
-  alias Kathikon.{Attempt, Context, DiscardHook, Error, Job, JSON, Outcome}
+  alias Kathikon.{Attempt, Checkpoint, Context, DiscardHook, Error, Job, JSON, Outcome}
 
   # - jobs: the inserted jobs, newest first
   # - batches: the request body of each batch by id, with its "state" and its "callback" job
@@ -188,7 +188,7 @@ defmodule Kathikon.Recorder do
   defp run(%{worker: module} = job, upstream, settings) do
     if not Job.worker_module?(module), do: raise("cannot run #{Job.label(job)}: no module handles this task")
     attempt = job.attempts + 1
-    result = perform(job, upstream, settings.around)
+    {result, unsavable} = perform(job, upstream, settings.around)
     hook = DiscardHook.new(module, job, {:stop, %{result: result}})
 
     {job, may_repeat} =
@@ -200,7 +200,7 @@ defmodule Kathikon.Recorder do
           errors = job.errors ++ [%{at: DateTime.utc_now(), attempt: attempt, reason: fields.reason}]
 
           {%{job | state: :discarded, attempts: attempt, errors: errors},
-           !fields[:permanent] and attempt < job.max_attempts}
+           !fields[:permanent] and not unsavable and attempt < job.max_attempts}
 
         {:snooze, _} ->
           {%{job | state: :scheduled}, true}
@@ -225,7 +225,7 @@ defmodule Kathikon.Recorder do
     lease = %{batch: job.options[:batch], upstream: upstream, attempt: attempt, recorder: current()}
 
     try do
-      Attempt.perform(job.worker, %{job | state: :executing, lease: lease}, around)
+      {Attempt.perform(job.worker, %{job | state: :executing, lease: lease}, around), Checkpoint.unsavable?(attempt)}
     after
       Process.unlink(attempt)
       Agent.stop(attempt)

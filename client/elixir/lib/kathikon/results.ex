@@ -55,7 +55,16 @@ defmodule Kathikon.Results do
   end
 
   @spec outcome(Job.t()) :: map()
-  def outcome(job), do: %{id: job.id, worker: job.worker, state: job.state, result: job.result, error: error(job)}
+  def outcome(job),
+    do: %{id: job.id, worker: job.worker, state: job.state, result: elem(read(job), 1), error: error(job)}
+
+  # Returns a job's result, or an error if the job has the marker of a dropped result.
+  @spec read(Job.t()) :: {:ok, term()} | {:error, Error.t()}
+  def read(%{result: %{"kathikon_dropped_result" => cause} = marker} = job)
+      when map_size(marker) == 1 and is_binary(cause),
+      do: {:error, Error.new(:result_dropped, "job #{job.id} has completed, but its result was dropped: #{cause}")}
+
+  def read(job), do: {:ok, job.result}
 
   # Returns the job's last failure reason, or nil if the job completed.
   def error(%{state: :completed}), do: nil

@@ -1,21 +1,15 @@
 defmodule Kathikon.Routing do
   @moduledoc false
   # Chooses a job's cluster. A worker module with the :client option is bound to that client's cluster.
-  alias Kathikon.{Client, HTTP, Job, Nodes, Options}
+  alias Kathikon.{Client, HTTP, Job, Nodes}
 
-  # Returns the client that a task names, or nil. An invalid option only warns.
-  @spec of_task(term()) :: Client.t() | nil
-  def of_task(worker), do: with({:error, why} <- resolve(worker), do: Options.warn("ignoring " <> why))
-
-  # Like of_task/1, but raises ArgumentError for an invalid option.
+  # Returns the client that a task names, or nil. Raises ArgumentError for an invalid option.
   @spec of_task!(term()) :: Client.t() | nil
-  def of_task!(worker), do: with({:error, why} <- resolve(worker), do: raise(ArgumentError, why))
-
-  defp resolve(worker) do
+  def of_task!(worker) do
     if option = Job.has_options?(worker) && worker.__option__(:client) do
-      case is_function(option, 0) && option.() do
+      case option.() do
         %Client{} = client -> bind(client)
-        _ -> {:error, "client of #{Job.name(worker)}: expected a function that returns a Kathikon.Client"}
+        _ -> raise ArgumentError, "client of #{Job.name(worker)}: expected a function that returns a Kathikon.Client"
       end
     end
   end
@@ -23,7 +17,7 @@ defmodule Kathikon.Routing do
   # Returns the client for an existing job, or nil if the default client reaches the job.
   @spec of_job(Job.t()) :: Client.t() | nil
   def of_job(%{lease: %{client: origin}}), do: if(origin.bound || origin.nodes != Client.default().nodes, do: origin)
-  def of_job(job), do: if(Job.worker_module?(job.worker), do: of_task(job.worker))
+  def of_job(job), do: if(Job.worker_module?(job.worker), do: of_task!(job.worker))
 
   # The relay of an inherited spool may deliver to another cluster.
   defp bind(client), do: %{client | bound: true, spool: if(client.owns_spool, do: client.spool)}

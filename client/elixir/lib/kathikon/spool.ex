@@ -62,12 +62,13 @@ defmodule Kathikon.Spool do
   @doc false
   # Raises unless the directory is writable. Only the first success is checked, so that inserts
   # still reach the cluster if the directory disappears later.
-  @spec check!(Path.t()) :: :ok
-  def check!(directory) do
+  @spec check!(Path.t(), String.t()) :: :ok
+  def check!(directory, setting) do
     checked = :persistent_term.get({__MODULE__, directory}, false)
 
     if not (checked or match?({:ok, %{type: :directory, access: :read_write}}, File.stat(directory))) do
-      raise Error.new(:invalid, "spool: #{directory} is not a writable directory; kathikon relay --spool creates it")
+      message = "#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it"
+      raise Error.new(:invalid, message)
     end
 
     :persistent_term.put({__MODULE__, directory}, true)

@@ -24,7 +24,7 @@ defmodule Kathikon.Testing do
   """
   @spec recorded((() -> any()), keyword()) :: [Job.t()]
   def recorded(function, options \\ []) do
-    Options.validate!(options, [:callbacks], "an option of recorded/2")
+    Options.validate!(options, [:callbacks])
 
     Recorder.record(fn recorder ->
       function.()
@@ -58,7 +58,7 @@ defmodule Kathikon.Testing do
   """
   @spec drain((() -> any()), keyword()) :: [Job.t()]
   def drain(function, options \\ []) do
-    Options.validate!(options, [:around, :limit, :runs, :twice], "an option of drain/2")
+    Options.validate!(options, [:around, :limit, :runs, :twice])
     limit = Options.check!(options[:limit] || 1000, :limit, "a number of jobs", &is_integer/1)
     runs = Options.check!(options[:runs] || 1, :runs, "a positive number", &(is_integer(&1) and &1 > 0))
     twice = Options.check!(options[:twice] || false, :twice, "true or false", &is_boolean/1)
@@ -89,7 +89,7 @@ defmodule Kathikon.Testing do
   """
   @spec cluster((Nodes.t() -> result), keyword()) :: result when result: term()
   def cluster(function, options \\ []) do
-    Options.validate!(options, [:settings], "an option of cluster/2")
+    Options.validate!(options, [:settings])
     Nodes.open(options[:settings] || "", function)
   end
 
@@ -120,7 +120,7 @@ defmodule Kathikon.Testing do
   """
   @spec node(keyword()) :: String.t()
   def node(options \\ []) do
-    Options.warn_unknown(options, [:program, :settings], "an option of node/1")
+    Options.validate!(options, [:program, :settings])
     program = options[:program] || Text.variable!("KATHIKOND") || "kathikond"
     directory = Path.join(System.tmp_dir!(), "kathikon-node-#{Job.new_id()}")
     File.mkdir_p!(directory)

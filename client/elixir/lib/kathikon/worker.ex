@@ -14,8 +14,8 @@ defmodule Kathikon.Worker do
 
   `perform/1` receives a `Kathikon.Job` and returns one of:
 
-    * `:ok` or `{:ok, result}` - completes the job. A result that is not JSON, or is larger than
-      64 KiB, is dropped with a warning. A `Stream` or a `Task` as the result fails the job
+    * `:ok` or `{:ok, result}` - completes the job. If the result is not JSON, or is larger than
+      64 KiB, reading it fails. A `Stream` or a `Task` as the result fails the job
       permanently, because its work may not be done.
     * `{:error, reason}` - fails the attempt, as do an exception, `:error` and any other tuple that
       starts with `:error`. The job is retried after the backoff.
@@ -28,6 +28,7 @@ defmodule Kathikon.Worker do
   Programs in other languages use task names such as `mail.send`. To handle those jobs, give the
   module the same name: `defmodule :"mail.send"`.
   """
+  alias Kathikon.{Job, Options}
 
   @type result() ::
           :ok
@@ -46,10 +47,22 @@ defmodule Kathikon.Worker do
   @callback backoff(attempt :: pos_integer()) :: number()
   @optional_callbacks backoff: 1
 
+  @doc false
+  # Returns the options of `use Kathikon.Worker`, or raises ArgumentError.
+  @spec check!(keyword()) :: keyword()
+  def check!(options) do
+    Options.validate!(options, [:time_limit, :client, :on_discard | Job.option_names()])
+    check = fn name, expected, valid? -> options[name] && Options.check!(options[name], name, expected, valid?) end
+    check.(:time_limit, "a number of seconds", &(is_number(&1) and &1 >= 0))
+    check.(:client, "a function that returns a Kathikon.Client", &is_function(&1, 0))
+    check.(:on_discard, "a function with 2 arguments", &is_function(&1, 2))
+    options
+  end
+
   defmacro __using__(options) do
     quote do
       @behaviour Kathikon.Worker
-      @kathikon_options unquote(options)
+      @kathikon_options Kathikon.Worker.check!(unquote(options))
       @doc false
       def __job__, do: Keyword.drop(@kathikon_options, [:time_limit, :client, :on_discard])
       @doc false

@@ -44,6 +44,30 @@ defmodule Producer do
   end
 
   defp manage(:result, _, id: id), do: with({:error, %{status: 401}} <- Kathikon.result(id), do: "refused")
+  defp manage(:wait, _, id: id), do: Kathikon.wait(%Kathikon.Job{id: id})
+  defp manage(:batch, _, opts), do: Kathikon.batch(opts, fn _ -> :ok end)
+
+  defp manage(:submit, _, opts) do
+    [defaults, options, copy, beside] =
+      for part <- ~w(defaults options copy beside)a, do: Enum.map(opts[part] || [], &option/1)
+
+    {:module, task, _, _} =
+      defmodule :"t#{System.unique_integer([:positive])}" do
+        use Kathikon.Worker, defaults
+        def perform(_), do: :ok
+      end
+
+    job = Kathikon.Job.build(task, %{}, options ++ Keyword.take(opts, [:id]))
+    with {:ok, job} <- Kathikon.insert(job, copy ++ beside), do: job.id
+  end
+
+  defp manage(:results, _, opts) do
+    for id <- opts[:endless], do: spawn(fn -> Kathikon.result(id) end)
+    waits = for id <- opts[:ids], do: Task.async(fn -> Kathikon.result(id) end)
+    {:ok, _} = Kathikon.insert("t", %{}, queue: opts[:queue])
+    Task.await_many(waits, :infinity)
+  end
+
   defp manage(:first, _, opts), do: Enum.at(Kathikon.Jobs.stream(opts), 0)
   defp manage(call, _, opts) when call in [:list, :full], do: Kathikon.Jobs.stream([{:full, call == :full} | opts])
   defp manage(call, _, opts) when call in ~w(declare queues schedules workers)a, do: apply(Kathikon.Admin, call, [opts])
@@ -65,6 +89,7 @@ defmodule Producer do
 
   defp plain(:ok), do: nil
   defp plain({:ok, value}), do: plain(value)
+  defp plain({:error, %{reason: :result_dropped} = error}), do: "dropped: #{error.message}"
   defp plain({:error, error}), do: "#{error.reason}: #{error.message}"
   defp plain({action, kind, name}), do: %{action: action, kind: kind, name: name}
   defp plain(%Kathikon.Job{} = job), do: Map.take(job, [:id, :state, :args])

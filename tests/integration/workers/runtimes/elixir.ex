@@ -5,7 +5,8 @@ names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json large too-large fill grow grow-many fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
-           step-loop step-handled step-wrapped refund again late-limited child-error late replace)a
+           step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect
+           step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails)a
 
 for name <- names do
   defmodule name do
@@ -115,6 +116,26 @@ defmodule Handlers do
     error -> {:error, if(name == :"step-handled", do: "mail is down", else: {"no feed", error})}
   end
 
+  def perform(:"step-ignored", job), do: with({:error, _} <- perform(:"step-handled", job), do: :ok)
+
+  def perform(:"step-cut", job) do
+    {:ok, 1} = Kathikon.step(job, "first", fn -> 1 end)
+    {:ok, value} = Kathikon.step(job, "mail", fn -> late_steps(job, []) || "half" end)
+    IO.puts("the step returned #{value}")
+  end
+
+  # Traps exits, but finishes without receiving the stop's signal.
+  def perform(:"step-unread", job) do
+    Process.flag(:trap_exit, true)
+    has_signal? = fn -> Enum.any?(elem(Process.info(self(), :messages), 1), &match?({:EXIT, _, {:shutdown, _}}, &1)) end
+    Kathikon.step(job, "charge", fn -> with :ok <- started(), do: until(has_signal?) end)
+  end
+
+  def perform(:collect, job) do
+    members = job |> Kathikon.before(partial: true) |> Enum.map(&IO.inspect/1)
+    {:ok, Map.new(members, &{&1.worker, with(%Kathikon.Error{reason: :result_dropped} <- &1.result, do: "dropped")})}
+  end
+
   def perform(:refund, job) do
     perform(:tidy)
   after
@@ -130,6 +151,11 @@ defmodule Handlers do
   def perform(name, _job), do: perform(name)
 
   def perform(name) when name in [:ok, :first, :second, :twin], do: {:ok, "ok"}
+  def perform(:nothing), do: {:ok, nil}
+
+  def perform(name) when name in ~w(hook-skips hook-snoozes hook-retries hook-discards hook-fails)a,
+    do: IO.puts("handler ran")
+
   def perform(:cross), do: with({:ok, _} <- Kathikon.insert(:second, %{}), do: :ok)
   def perform(:doomed), do: raise("boom")
   def perform(:"doomed-now"), do: {:discard, "boom"}
@@ -184,7 +210,38 @@ defmodule Handlers do
 
   defp around(%{worker: :"bad-hook"}, _perform), do: throw("broken hook")
   defp around(%{worker: :again}, perform), do: with({:error, _} <- perform.(), do: perform.())
-  defp around(_job, perform), do: perform.()
+  defp around(%{worker: :"hook-skips"}, _perform), do: :ok
+  defp around(%{worker: :"hook-snoozes"}, _perform), do: {:snooze, 3600}
+  defp around(%{worker: :"hook-retries"}, _perform), do: {:error, "busy", 3600}
+  defp around(%{worker: :"hook-discards"}, _perform), do: {:discard, "refunded"}
+  defp around(%{worker: :"hook-fails"}, perform), do: with(:ok <- perform.(), do: {:error, "broken hook"})
+  defp around(_job, perform), do: hook(System.get_env("HOOK"), perform)
+
+  defp hook(nil, perform), do: perform.()
+  defp hook("logs", perform), do: perform.() && IO.puts("hook ended")
+  defp hook("wraps", perform), do: {:ok, Task.await(Task.async(perform), :infinity)}
+
+  defp hook("hides", perform) do
+    perform.() && {:ok, "hidden"}
+  catch
+    _, _ -> {:ok, "hidden"}
+  end
+
+  defp add_mistake(options, nil), do: options
+  defp add_mistake(options, "worker option"), do: [{:concurency, 1} | options]
+  defp add_mistake(options, "task option"), do: add_task(options, :twice, qeue: :mail)
+  defp add_mistake(options, "time limit"), do: add_task(options, :twice, time_limit: -1)
+  defp add_mistake(options, "two handlers"), do: options |> add_task(:twice, []) |> add_task(:"Elixir.twice", [])
+
+  defp add_task(options, name, defaults) do
+    defmodule name do
+      use Kathikon.Worker, defaults
+      @impl true
+      def perform(_), do: :ok
+    end
+
+    Keyword.update!(options, :workers, &[name | &1])
+  end
 
   # Tries steps after an exit signal, and returns the last step's result.
   defp late_steps(job, names) do
@@ -227,6 +284,7 @@ defmodule Handlers do
     ]
 
     options = Keyword.merge(options, queue_options(System.get_env("QUEUES"), System.fetch_env!("QUEUE")))
+    options = add_mistake(options, System.get_env("MISTAKE"))
     if System.get_env("TRACKER"), do: :logger.add_handler(:tracker, Tracker, %{level: :error})
     if System.get_env("TRACER"), do: Tracer.install()
     if System.get_env("ERROR_HOOK"), do: Tracker.attach_hook()
