@@ -111,6 +111,7 @@ test("a stop leaves unsaved only the steps whose own work it could reach", async
     property: () => job.signal,
     listener: () => setImmediate(null, {signal}),
     poll: () => signal.aborted,
+    ...(AbortSignal.any && {derived: () => AbortSignal.any([signal])}),
     nested: () => job.step("inner", () => signal.throwIfAborted()),
   };
   let begun = 0, go;

@@ -471,6 +471,8 @@ test("an unknown, invalid or unusable option throws before anything is stored", 
     [() => job.result(5000), /must be an object/],
     ...[job, batch].map((one) => [() => one.wait({timeout: 5}), /did you mean "timeoutMs"/]),
     ...[job, batch].map((one) => [() => one.cancel({reason: "a"}), /unknown option "reason"/]),
+    [() => batch.enqueue("w", {}, {batch: "7".repeat(32)}), /option batch names another batch/],
+    [() => batch.batch({outer: "7".repeat(32)}), /unknown option "outer"/],
     [() => batch.results({partal: true}), /did you mean "partial"/],
     [() => jobs.run(new Worker(), {twise: true}), /did you mean "twice"/],
   ]) await assert.rejects(async () => call(), why);

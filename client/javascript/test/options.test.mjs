@@ -234,7 +234,7 @@ test("a member adds to its closed batch in bulk, and only while it has its lease
   const mixed = await asMember(() => client.enqueueMany([holder, newJob("leaf", {}, {queue: "bulk-leaves"}), duplicate]));
   assert.deepEqual([mixed.new, [...mixed.duplicates]], [2, [[duplicate.id, holder.id]]]);
 
-  const other = await client.batch({}, (open) => open.enqueueMany(members(1)));
+  const other = await client.batch({}, (open) => open.enqueueMany(members(1, {batch: null})));
   await assert.rejects(asMember(() => client.enqueueMany(members(1, {batch: other.id}))), isClosed);
   await assert.rejects(client.enqueueMany(members(1)), isClosed);
   await client.request("POST", `/v1/jobs/${claimed.id}/release`, {token: claimed.token});
