@@ -135,6 +135,15 @@ SLICE_FIELD(32)
 void put_field_group_filter(struct buffer *to, const struct slice *field);
 #define get_field_group_filter(from, field) (void)(field)
 
+/* These prefixes work like a group filter, and are absent if they are zero. */
+struct preview_totals;
+void put_field_kept_prefix(struct buffer *to, const uint16_t *field);
+void put_field_revision_prefix(struct buffer *to, const uint64_t *field);
+void put_field_totals_prefix(struct buffer *to, const struct preview_totals *it);
+#define get_field_kept_prefix(from, field)     (void)(field)
+#define get_field_revision_prefix(from, field) (void)(field)
+#define get_field_totals_prefix(from, field)   (void)(field)
+
 /* The flags of QUERY_FIND share a u8. */
 static inline void put_field_find_flags(struct buffer *to, const struct query_search *field)
 {

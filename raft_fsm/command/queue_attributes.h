@@ -67,6 +67,24 @@ void queue_attributes_copy(struct queue_attributes *to, const struct queue_attri
 
 #define QUEUE_REVISION_ANY UINT64_MAX
 
+/* The position of each setting's bit in the field `kept` below. */
+enum queue_field {
+#define X(width, name, group) QUEUE_FIELD_##name,
+    KTH_QUEUE_FIELDS(X)
+#undef X
+};
+#define QUEUE_FIELD_BIT(name) (1u << QUEUE_FIELD_##name)
+
+/* Returns the bits of the settings that share a bit of @mask with others, and that are valid whatever
+ * values the others have. These are the parts of a backoff or a retention. */
+uint16_t queue_settings_parts(uint32_t mask);
+
+/* Copies the settings whose QUEUE_FIELD_BIT() is in @fields. */
+void queue_settings_copy_fields(struct kth_queue_settings *to,
+                                const struct kth_queue_settings *from, uint16_t fields);
+
+#define QUEUE_ATTRIBUTES_VERSION_KEPT 3u
+
 /* Changes attributes and settings in one step, and creates the queue if necessary. The result is a
  * struct queue_facts.
  *
@@ -78,9 +96,11 @@ struct command_queue_attributes {
     struct kth_queue_settings settings;
     uint8_t parts; /* The attributes to change. The others must be 0 or empty. */
     struct queue_attributes attributes;
+    uint16_t kept; /* Version 3: those of queue_settings_parts(mask) that keep their values. */
 };
-#define FIELDS_command_queue_attributes(F) \
-    F(u32, mask), F(settings, settings), F(slice16, queue), F(u8, parts), ATTRIBUTE_FIELDS(F)
+#define FIELDS_command_queue_attributes(F)                                                      \
+    F(kept_prefix, kept), F(u32, mask), F(settings, settings), F(slice16, queue), F(u8, parts), \
+        ATTRIBUTE_FIELDS(F)
 
 /* Requests the struct queue_facts of `queue`. If `queue` is empty, requests a page of the queues
  * whose names start with `prefix`. Any permission on a queue is enough to see its facts. */

@@ -1,6 +1,7 @@
 #include <stddef.h>
 
 #include "raft_fsm/base/limits.h"
+#include "raft_fsm/command/queue_attributes.h"
 #include "raft_fsm/command/types/queue_commands.h"
 
 _Static_assert(KTH_RATE_COUNT_MAX == 1000000 && KTH_RATE_PERIOD_MS_MAX == 86400000, "texts");
@@ -26,6 +27,26 @@ void queue_settings_copy(struct kth_queue_settings *to, const struct kth_queue_s
 {
 #define X(width, name, bit) \
     if ((mask & (bit)) != 0) to->name = from->name;
+    KTH_QUEUE_FIELDS(X)
+#undef X
+}
+
+uint16_t queue_settings_parts(uint32_t mask)
+{
+    unsigned fields = 0;
+    mask &= KTH_QUEUE_BACKOFF | KTH_QUEUE_COMPLETED | KTH_QUEUE_CANCELLED | KTH_QUEUE_DISCARDED;
+#define X(width, name, bit) fields |= (unsigned)((mask & (bit)) != 0) << QUEUE_FIELD_##name;
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    return (uint16_t)fields;
+}
+
+/* NOLINTNEXTLINE(readability-function-cognitive-complexity): expands to one test per field */
+void queue_settings_copy_fields(struct kth_queue_settings *to,
+                                const struct kth_queue_settings *from, uint16_t fields)
+{
+#define X(width, name, bit) \
+    if ((fields & QUEUE_FIELD_BIT(name)) != 0) to->name = from->name;
     KTH_QUEUE_FIELDS(X)
 #undef X
 }

@@ -16,7 +16,7 @@ uint32_t transition_queue_add(struct fsm *fsm, struct slice name);
 void transition_queue_restore(struct fsm *fsm, uint32_t slot, struct slice name,
                               const struct queue *queue);
 
-/* Replaces the queue's settings. A changed rate limit starts with a full bucket. */
+/* Replaces the queue's settings. A changed rate limit keeps its bucket's filled share. */
 void transition_queue_set(struct fsm *fsm, uint32_t slot,
                           const struct kth_queue_settings *settings);
 
@@ -62,5 +62,12 @@ static inline uint64_t transition_queue_deleted_due(const struct fsm *fsm)
 /* Returns false if the queue, which has no jobs, must stay until the token buckets of its groups are
  * full. That happens only in a cluster that uses more than QUEUE_SLOTS_FOR_TOMBSTONES numbers. */
 bool transition_queue_can_expire(const struct fsm *fsm, uint32_t slot);
+
+/* Returns KTH_OK if the limit on queues allows @new_count more, or else sets *@why_out. */
+enum kth_status queue_check_count(const struct fsm *fsm, uint32_t new_count, const char **why_out);
+
+/* Returns @set with its kept settings taken from the queue at @slot, which may be SLOT_NONE. */
+struct command_queue_attributes queue_merge_kept(const struct fsm *fsm, uint32_t slot,
+                                                 const struct command_queue_attributes *set);
 
 #endif

@@ -45,16 +45,28 @@ void transition_schedule_restore(struct fsm *fsm, const struct schedule *schedul
     enter(fsm, slot, schedule);
 }
 
-enum kth_status schedule_check_capacity(const struct fsm *fsm,
-                                        const struct command_schedule_set *set, bool is_new,
+enum kth_status schedule_check_capacity(const struct fsm *fsm, uint32_t new_count, uint64_t cost,
                                         const char **why_out)
 {
-    uint64_t cost = schedule_cost_of(set->cron.size + set->zone.size + set->job.size);
     *why_out = state_size_error(fsm, cost, HEADROOM_NONE);
     if (*why_out != NULL) return KTH_ERR_MEMORY;
-    if (!is_new || fsm->schedules.records.used < KTH_SCHEDULES_MAX) return KTH_OK;
+    if ((uint64_t)fsm->schedules.records.used + new_count <= KTH_SCHEDULES_MAX) return KTH_OK;
     *why_out = "the limit of 10000 schedules has been reached; delete unused schedules";
     return KTH_ERR_SCHEDULES;
+}
+
+enum kth_status schedule_check_set(const struct fsm *fsm, uint32_t slot,
+                                   const struct command_schedule_set *set, const char **why_out)
+{
+    bool is_new = slot == SLOT_NONE;
+    uint64_t revision =
+        is_new ? SCHEDULE_REVISION_ABSENT : schedule_at(&fsm->schedules, slot)->revision;
+    if (set->revision != SCHEDULE_REVISION_ANY && set->revision != revision) {
+        *why_out = "the schedule has changed; read it again";
+        return KTH_ERR_CONFLICT;
+    }
+    uint64_t cost = schedule_cost_of(set->cron.size + set->zone.size + set->job.size);
+    return schedule_check_capacity(fsm, is_new ? 1 : 0, cost, why_out);
 }
 
 bool schedule_is_same(const struct fsm *fsm, uint32_t slot, const struct command_schedule_set *set)

@@ -12,10 +12,15 @@ uint32_t transition_schedule_add(struct fsm *fsm, const struct command_schedule_
 /* Adds a restored record and takes ownership of its blob. */
 void transition_schedule_restore(struct fsm *fsm, const struct schedule *schedule);
 
-/* Returns KTH_OK if the schedule @set can be stored, or an error with a message in *@why_out. */
-enum kth_status schedule_check_capacity(const struct fsm *fsm,
-                                        const struct command_schedule_set *set, bool is_new,
+/* Returns KTH_OK if the limits allow @new_count more schedules and @cost more bytes of state, or an
+ * error with a message in *@why_out. */
+enum kth_status schedule_check_capacity(const struct fsm *fsm, uint32_t new_count, uint64_t cost,
                                         const char **why_out);
+
+/* Checks the revision and the limits for @set in the same way. @slot is SLOT_NONE for a new
+ * schedule. */
+enum kth_status schedule_check_set(const struct fsm *fsm, uint32_t slot,
+                                   const struct command_schedule_set *set, const char **why_out);
 
 /* Returns true if @set would not change the schedule at @slot. */
 bool schedule_is_same(const struct fsm *fsm, uint32_t slot, const struct command_schedule_set *set);

@@ -215,21 +215,24 @@ static struct slice some_text(struct requests *r, const char *field)
     return read_slice(&r->input, size < reader_left(&r->input) ? size : 0);
 }
 
-#define FILL_u8(field)           (it->field = (uint8_t)some_number(r))
-#define FILL_u16(field)          (it->field = (uint16_t)some_number(r))
-#define FILL_u32(field)          (it->field = (uint32_t)some_number(r))
-#define FILL_u64(field)          (it->field = some_number(r))
-#define FILL_flag(field)         (it->field = choose(r, 2) == 1)
-#define FILL_id(field)           (it->field = some_id(r))
-#define FILL_bytes(field)        (it->field = some_text(r, #field))
-#define FILL_slice16(field)      FILL_bytes(field)
-#define FILL_slice32(field)      FILL_bytes(field)
-#define FILL_size16(field)       (void)0
-#define FILL_size32(field)       (void)0
-#define FILL_settings(field)     (it->field.paused = (uint8_t)choose(r, 2))
-#define FILL_group_filter(field) FILL_bytes(field)
-#define FILL_find_flags(field)   (FILL_flag(field.newest), FILL_flag(field.deep))
-#define FILL(kind, field)        FILL_##kind(field)
+#define FILL_u8(field)              (it->field = (uint8_t)some_number(r))
+#define FILL_u16(field)             (it->field = (uint16_t)some_number(r))
+#define FILL_u32(field)             (it->field = (uint32_t)some_number(r))
+#define FILL_u64(field)             (it->field = some_number(r))
+#define FILL_flag(field)            (it->field = choose(r, 2) == 1)
+#define FILL_id(field)              (it->field = some_id(r))
+#define FILL_bytes(field)           (it->field = some_text(r, #field))
+#define FILL_slice16(field)         FILL_bytes(field)
+#define FILL_slice32(field)         FILL_bytes(field)
+#define FILL_size16(field)          (void)0
+#define FILL_size32(field)          (void)0
+#define FILL_settings(field)        (it->field.paused = (uint8_t)choose(r, 2))
+#define FILL_group_filter(field)    FILL_bytes(field)
+#define FILL_find_flags(field)      (FILL_flag(field.newest), FILL_flag(field.deep))
+#define FILL_kept_prefix(field)     FILL_u16(field)
+#define FILL_revision_prefix(field) FILL_u64(field)
+#define FILL_totals_prefix(field)   FILL_u32(field.new_queues)
+#define FILL(kind, field)           FILL_##kind(field)
 
 #define X(name, body, type)                                              \
     static void put_##body##_body(struct requests *r, struct buffer *to) \

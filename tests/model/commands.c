@@ -508,6 +508,9 @@ static void put_attributes(struct commands *commands, const struct model *model,
     if (percent(commands, 20)) {
         some_settings(commands, &set.settings);
         set.mask = (uint32_t)below(commands, KTH_QUEUE_ALL);
+        if (percent(commands, 50)) {
+            set.kept = (uint16_t)(below(commands, UINT16_MAX) & queue_settings_parts(set.mask));
+        }
     }
     command_encode_queue_attributes(to, &set);
 }
@@ -523,8 +526,10 @@ static void put_queue(struct commands *commands, struct buffer *to)
         .before_ms = percent(commands, 80) ? 0 : commands->wall_ms - below(commands, 9000),
         .order_max = percent(commands, 70) ? 0 : below(commands, 5000),
     };
-    const struct command_queue_pause pause = {
-        .queue = set.queue, .reason = slice_text("why"), .by = slice_text("ada")};
+    const struct command_queue_pause pause = {.queue = set.queue,
+                                              .reason =
+                                                  slice_text(purge.limit % 2 == 0 ? "why" : ""),
+                                              .by = slice_text("ada")};
     switch (below(commands, 12)) {
     case 0:
     case 1: command_encode_queue_name(to, COMMAND_QUEUE_DELETE, &name); break;

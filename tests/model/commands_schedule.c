@@ -46,6 +46,10 @@ static void put_set(struct commands *commands, const struct model *model, struct
         .overlap = (uint8_t)below(commands, 2),
         .job = buffer_slice(&job),
     };
+    if (percent(commands, 30)) {
+        set.revision = percent(commands, 30) ? SCHEDULE_REVISION_ABSENT
+                                             : model->schedule_no - below(commands, 3);
+    }
     if (percent(commands, 1)) set.missed = 3;
     if (percent(commands, 1)) set.cron = slice_of(NULL, 0);
     command_encode_schedule_set(to, &set);

@@ -24,10 +24,24 @@ static bool has_settings(const struct model_queue *queue,
     return true;
 }
 
+static struct command_queue_attributes with_kept(const struct model_queue *queue,
+                                                 struct command_queue_attributes set)
+{
+    const struct kth_queue_settings old =
+        queue == NULL ? (struct kth_queue_settings){.paused = 0} : queue->settings;
+#define X(width, name, bit) \
+    if ((set.kept & QUEUE_FIELD_BIT(name)) != 0) set.settings.name = old.name;
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    return set;
+}
+
 void model_queue_attributes(struct model *model, const struct command_queue_attributes *set,
                             struct buffer *results)
 {
     struct model_queue *queue = model_queue_find(model, set->queue);
+    const struct command_queue_attributes whole = with_kept(queue, *set);
+    set = &whole;
     struct queue_attributes old = {.revision = 0};
     if (queue != NULL) old = queue->attributes;
     struct queue_attributes new = merged(model, old, set);

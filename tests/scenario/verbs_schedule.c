@@ -25,6 +25,7 @@ void put_schedule(struct world *world, struct words *words)
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
     schedule_job_encode(&job, &spec);
     buffer_release(&options);
+    const char *revision = words_take(words, "revision");
     struct command_schedule_set set = {
         .name = slice_text(world_name(world, words_next(words, "the schedule"))->name),
         .cron = slice_text("* * * * *"), /* nobody reads it here */
@@ -32,6 +33,10 @@ void put_schedule(struct world *world, struct words *words)
         .overlap = overlap == NULL ? SCHEDULE_OVERLAP_ALLOW : SCHEDULE_OVERLAP_SKIP,
         .job = buffer_slice(&job),
     };
+    if (revision != NULL) {
+        bool is_absent = strcmp(revision, "none") == 0;
+        set.revision = is_absent ? SCHEDULE_REVISION_ABSENT : parse_number(revision);
+    }
     command_encode_schedule_set(&world->commands, &set);
     buffer_release(&job);
 }

@@ -6,13 +6,31 @@
 
 struct command;
 
+/* What several commands need together. */
+struct preview_totals {
+    uint32_t new_queues;
+    uint32_t new_schedules;
+    uint32_t set_schedules;  /* New or changed. */
+    uint32_t schedule_bytes; /* The size of their expressions, zones and job templates. */
+};
+#define FIELDS_preview_totals(F) \
+    F(u32, new_queues), F(u32, new_schedules), F(u32, set_schedules), F(u32, schedule_bytes)
+
 /* QUERY_PREVIEW is a dry run of a QUEUE_SET, QUEUE_ATTRIBUTES, SCHEDULE_SET or SCHEDULE_DELETE. The
  * node validates and authorizes the command as usual, and checks all limits except disk space.
  * The result is a u8 enum preview_effect. */
 struct query_preview {
     struct slice command;
+    /* Version 2, which needs a new queue or a set schedule. The limits are checked for these totals
+     * instead of for the command. */
+    struct preview_totals totals;
 };
-#define FIELDS_query_preview(F) F(slice32, command)
+#define FIELDS_query_preview(F) F(totals_prefix, totals), F(slice32, command)
+
+static inline bool preview_has_totals(const struct preview_totals *totals)
+{
+    return totals->new_queues != 0 || totals->set_schedules != 0;
+}
 
 enum preview_effect { PREVIEW_SAME, PREVIEW_CREATED, PREVIEW_CHANGED, PREVIEW_DELETED };
 

@@ -28,6 +28,9 @@ enum schedule_missed {
 /* The policy for an occurrence that is due while the schedule's previous job is unfinished. */
 enum schedule_overlap { SCHEDULE_OVERLAP_ALLOW = 0, SCHEDULE_OVERLAP_SKIP = 1 };
 
+#define SCHEDULE_REVISION_ANY    0u
+#define SCHEDULE_REVISION_ABSENT UINT64_MAX
+
 /* COMMAND_SCHEDULE_SET creates or updates a schedule. The command is idempotent. */
 struct command_schedule_set {
     struct slice name; /* Follows the rules for queue names. */
@@ -36,10 +39,14 @@ struct command_schedule_set {
     uint8_t missed;
     uint8_t overlap;
     struct slice job; /* The job template: an ENQUEUE of one job whose id is schedule_no_id(). */
+    /* Version 2: the revision that the schedule must have, or SCHEDULE_REVISION_ABSENT if it must not
+     * exist. Otherwise the command gets KTH_ERR_CONFLICT, unless it would change nothing. */
+    uint64_t revision;
 };
-#define FIELDS_command_schedule_set(F)                                                \
-    F(u8, missed), F(u8, overlap), F(size16, name), F(size16, cron), F(size16, zone), \
-        F(size32, job), F(bytes, name), F(bytes, cron), F(bytes, zone), F(bytes, job)
+#define FIELDS_command_schedule_set(F)                                                             \
+    F(revision_prefix, revision), F(u8, missed), F(u8, overlap), F(size16, name), F(size16, cron), \
+        F(size16, zone), F(size32, job), F(bytes, name), F(bytes, cron), F(bytes, zone),           \
+        F(bytes, job)
 
 /* Returns the placeholder id used in job templates, which has all bits set. */
 struct kth_id schedule_no_id(void);

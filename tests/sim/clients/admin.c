@@ -17,8 +17,23 @@ static struct slice any_queue_or_spare(struct actor *actor)
 
 /* ---- Queues ---- */
 
+static bool can_merge(const struct actor *actor)
+{
+    return feature_at(fsm_level(actor->sim->witness.whole), FEATURE_MERGED_CHANGES);
+}
+
 static void ask_set(struct actor *actor, const struct command_queue_set *set)
 {
+    if ((set->mask & KTH_QUEUE_COMPLETED) != 0 && can_merge(actor)) {
+        const struct command_queue_attributes merge = {.queue = set->queue,
+                                                       .mask = set->mask,
+                                                       .settings = set->settings,
+                                                       .attributes.revision = QUEUE_REVISION_ANY,
+                                                       .kept = QUEUE_FIELD_BIT(completed_count)};
+        command_encode_queue_attributes(actor_command(actor), &merge);
+        actor_ask(actor, COMMAND_QUEUE_ATTRIBUTES, 0);
+        return;
+    }
     command_encode_queue_set(actor_command(actor), set);
     actor_ask(actor, COMMAND_QUEUE_SET, 0);
 }
@@ -232,6 +247,10 @@ static void schedule_set(struct actor *actor, unsigned schedule)
     };
     set.missed = (uint8_t)prng_below(prng, 3);
     set.overlap = (uint8_t)prng_below(prng, 2);
+    if (set.overlap == SCHEDULE_OVERLAP_SKIP && can_merge(actor)) {
+        const struct schedule_row *old = witness_schedule(&actor->sim->witness, set.name);
+        set.revision = old == NULL ? SCHEDULE_REVISION_ABSENT : old->revision;
+    }
     command_encode_schedule_set(actor_command(actor), &set);
     actor_ask(actor, COMMAND_SCHEDULE_SET, 0);
     buffer_release(&bytes);

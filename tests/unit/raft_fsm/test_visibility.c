@@ -102,7 +102,7 @@ static void preview_deletion(struct buffer *to, struct slice name)
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_schedule_name(&command, COMMAND_SCHEDULE_DELETE, name);
-    command_encode_query_preview(to, &(struct query_preview){buffer_slice(&command)});
+    command_encode_query_preview(to, &(struct query_preview){.command = buffer_slice(&command)});
     buffer_release(&command);
 }
 

@@ -29,6 +29,18 @@ void example_queue_attributes(struct buffer *to)
     command_encode_queue_attributes(to, &set);
 }
 
+void example_queue_attributes_3(struct buffer *to)
+{
+    const struct command_queue_attributes set = {
+        .queue = slice_text("mail"),
+        .mask = KTH_QUEUE_COMPLETED,
+        .settings = {.completed_count = 9},
+        .attributes.revision = QUEUE_REVISION_ANY,
+        .kept = QUEUE_FIELD_BIT(completed_ms),
+    };
+    command_encode_queue_attributes(to, &set);
+}
+
 void example_query_queue_facts(struct buffer *to)
 {
     const struct query_queue_facts query = {.queue = slice_text("mail"),

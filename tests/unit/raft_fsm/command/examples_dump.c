@@ -88,7 +88,7 @@ void example_query_preview(struct buffer *to)
     struct buffer command;
     buffer_init(&command, 64);
     command_encode_schedule_name(&command, COMMAND_SCHEDULE_DELETE, slice_text("nightly"));
-    command_encode_query_preview(to, &(struct query_preview){buffer_slice(&command)});
+    command_encode_query_preview(to, &(struct query_preview){.command = buffer_slice(&command)});
     buffer_release(&command);
 }
 

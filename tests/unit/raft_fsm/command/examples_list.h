@@ -61,6 +61,9 @@
     X(room)                 \
     X(extend_2)             \
     X(queue_attributes_2)   \
+    X(queue_attributes_3)   \
+    X(schedule_set_2)       \
+    X(query_preview_2)      \
     X(retry_2)              \
     X(disk_space)           \
     X(payload_max)          \

@@ -36,6 +36,30 @@ void example_schedule_set(struct buffer *to)
     command_encode_schedule_set(to, &set);
 }
 
+void example_schedule_set_2(struct buffer *to)
+{
+    const struct command_schedule_set set = {
+        .name = slice_text("nightly"),
+        .cron = slice_text("30 2 * * *"),
+        .job = example_job_bytes(),
+        .revision = 6,
+    };
+    command_encode_schedule_set(to, &set);
+}
+
+void example_query_preview_2(struct buffer *to)
+{
+    struct buffer command;
+    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
+    example_schedule_set(&command);
+    const struct query_preview preview = {
+        .command = buffer_slice(&command),
+        .totals = {.new_queues = 1, .new_schedules = 2, .set_schedules = 3, .schedule_bytes = 400},
+    };
+    command_encode_query_preview(to, &preview);
+    buffer_release(&command);
+}
+
 void example_schedule_delete(struct buffer *to)
 {
     command_encode_schedule_name(to, COMMAND_SCHEDULE_DELETE, slice_text("nightly"));
