@@ -1630,9 +1630,11 @@ paths:
         Updates the queues, sets the schedules, and then deletes all other schedules under `prefix`. Paused queues and schedules stay
         paused. Each queue and schedule requires the same permissions as its own route, even in a dry run.
 
-        The node first checks the values, permissions and limits of each change, so an invalid request changes nothing. An outage, a
+        The node first checks the values, permissions and limits of all changes, so an invalid request changes nothing. An outage, a
         full disk or a limit that is reached meanwhile can interrupt the changes, and the error then has `done: maybe`. Send the same
         request again to finish.
+
+        Simultaneous declarations leave one of them, whole. The status is 409 if another client keeps undoing the changes.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -2611,7 +2613,7 @@ components:
       in: query
       description: |
         With `where` or `next`, how long the node works before it responds. The node may take longer, because it completes
-        the changes that it has already started
+        the changes that it has already started. With 0, a delete of unfinished jobs returns `next` before it changes any job
       schema: {type: integer, minimum: 0, maximum: 2000, default: 2000}
     Wait:
       name: wait_ms
@@ -3160,30 +3162,28 @@ components:
     Where:
       description: |
         Selects the jobs that match all keys. Jobs that had none of the selected states at the first request are not affected.
-        Requires `states`, `state` or `batch`. Without `states`, an empty `queue`, `worker`, `task`, `tag`, `text` or `error` matches
-        every job
+        Requires `states`, `state` or `batch`. An empty or null value is an error
       type: object
       additionalProperties: false
       not: {not: {anyOf: [{required: [state]}, {required: [batch]}, {required: [states]}]}}
       properties:
         state: {$ref: '#/components/schemas/State'}
-        queue: {type: string}
-        worker: {type: string}
-        task: {type: string, description: Only jobs with this `task`. A job without one matches by its `worker`}
-        tag: {type: string}
+        queue: {type: string, minLength: 1}
+        worker: {type: string, minLength: 1}
+        task: {type: string, minLength: 1, description: Only jobs with this `task`. A job without one matches by its `worker`}
+        tag: {type: string, minLength: 1}
         group: {type: string, minLength: 1}
         batch: {$ref: '#/components/schemas/Id',
           description: 'Only members of this batch. Without a state, selects all members that the action applies to'}
-        text: {type: string, maxLength: 255, description: 'Text to find in the arguments, `meta` or the last error'}
-        error: {type: string, maxLength: 200,
+        text: {type: string, minLength: 1, maxLength: 255, description: 'Text to find in the arguments, `meta` or the last error'}
+        error: {type: string, minLength: 1, maxLength: 200,
           description: 'The kind of the last error, given as an `error` value from `GET /v1/jobs/errors`'}
         since_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was at or after this time}
         until_ms: {$ref: '#/components/schemas/Time', description: Only jobs whose last event was before this time}
         session: {$ref: '#/components/schemas/Id', description: Only jobs that this session is running}
         deep: {type: boolean, description: 'Matches `text` as `GET /v1/jobs/search?deep=true` does'}
         any_case: {type: boolean, description: 'Matches `text` case-insensitively, as `GET /v1/jobs/search` does'}
-        states: {type: array, items: {$ref: '#/components/schemas/State'},
-          description: 'One or more states, instead of `state`. Empty and null values are then rejected'}
+        states: {type: array, minItems: 1, items: {$ref: '#/components/schemas/State'}, description: 'Several states, instead of `state`'}
     Dry: {type: boolean, description: Count the matching jobs without changing them}
     Next:
       description: Continues a request that acts on all matching jobs
@@ -3332,7 +3332,7 @@ components:
           type: [string, 'null']
         dead_letter_after: {type: [integer, 'null'], minimum: 0, maximum: 65535}
     PauseReason: {type: string, maxLength: 200,
-      description: 'A one-line, human-readable reason. The reason is stored until the queue is resumed'}
+      description: 'A one-line, human-readable reason. The reason is stored until the queue is resumed or paused with another reason'}
     Queue:
       allOf: [{$ref: '#/components/schemas/QueueRow'}, {$ref: '#/components/schemas/QueueSettings'}]
       description: |

@@ -27,6 +27,7 @@
 /* The largest run_ms that a client may request; see api_run_until(). */
 #define API_RUN_MS 2000u
 
+#define API_EMPTY_FILTER     "must not be empty; omit this filter to match any value"
 #define API_TOO_MANY_WAITING "too many requests are waiting on this node; retry later"
 #define API_MEMORY_FULL      "this node has reached its memory limit for HTTP responses; retry later"
 

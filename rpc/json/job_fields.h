@@ -23,6 +23,7 @@ struct job_fields {
     struct job_expiry expiry; /* Both times are 0 if the job does not expire. */
     uint64_t called_ms; /* JOB_OPTION_CALLED_AT, or 0. It is only encoded, and has no JSON key. */
     struct slice trace;
+    bool has_blank_queue; /* The JSON had a queue without a name, which selects the default. */
     /* Lets a running member of a closed batch add this job to the batch. */
     struct batch_member_lease member_lease;
 };

@@ -382,6 +382,7 @@ static bool read_job(struct fields *fields, enum job_format format, struct job_f
         read_schedule(fields, &job->spec);
         read_member_lease(fields, &job->member_lease);
     }
+    job->has_blank_queue = field_is_given(fields, QUEUE) && job->spec.queue.size == 0;
     read_options(fields, format, job);
     if (fields->texts->failed) {
         /* Discard any earlier error, because running out of memory caused it. */

@@ -88,4 +88,12 @@ bool json_base64(struct slice value, struct buffer *to);
 /* Like json_base64(), for text that is not a JSON string. */
 bool base64_read(struct slice text, struct buffer *to);
 
+#define JSON_GZIP_ERROR    "the data is compressed with gzip; decompress it first"
+#define JSON_BARE_CR_ERROR "a line ends in a bare carriage return; use LF or CRLF line endings"
+
+static inline bool json_is_gzip(struct slice text)
+{
+    return text.size >= 2 && text.data[0] == 0x1f && text.data[1] == 0x8b;
+}
+
 #endif

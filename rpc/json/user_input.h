@@ -127,6 +127,18 @@ static inline bool user_input_setting(struct slice text, struct slice *value_out
     return true;
 }
 
+#define USER_INPUT_COMMENT_ERROR \
+    "a comment cannot follow a value: put the comment on a separate line"
+
+/* Returns true if the value of an environment variable may include a trailing comment, which systemd and
+ * Docker do not remove from the lines of an environment file. After a closing quote, systemd does remove
+ * the space before the #. A semicolon counts only if @is_path, because it can separate a list. */
+static inline bool user_input_has_comment(const char *text, bool is_path)
+{
+    return strchr(text, '#') != NULL ||
+           (is_path && (strstr(text, " ;") != NULL || strstr(text, "\t;") != NULL));
+}
+
 /* Parses a duration with a unit, such as "250ms", "30s", "5 min", "2h" or "1d". Returns false if
  * the text is malformed or the duration overflows. */
 bool user_input_span(const char *text, uint64_t *ms_out);

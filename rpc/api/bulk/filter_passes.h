@@ -1,6 +1,6 @@
 /* filter_passes.h - Steps an HTTP action by filter through its passes, and selects its jobs.
  *
- * bulk_passes.h defines the passes. Pass 0 stands for a single scan in list order. */
+ * bulk_passes.h defines the passes. Pass 0 stands for a count's single scan. */
 #ifndef KTH_RPC_API_BULK_FILTER_PASSES_H
 #define KTH_RPC_API_BULK_FILTER_PASSES_H
 
@@ -20,12 +20,6 @@ bool filter_passes_next(const struct filter_body *body);
 
 /* Calls bulk_passes_skip_empty() before the first page, and points the list at the resulting pass. */
 void filter_passes_skip_empty(const struct filter_body *body, const struct call *query);
-
-/* Returns true if the filter lacks `states`, and the current pass leaves jobs to a later pass. */
-bool filter_passes_are_optional(const struct filter_body *body);
-
-/* Replaces the optional passes with a single scan, which starts from the beginning. */
-void filter_passes_abandon(const struct filter_body *body);
 
 /* Returns true if @job had a selected state when the action started, and still needs the action. */
 bool filter_passes_select(const struct filter_body *body, const struct kth_job *job);

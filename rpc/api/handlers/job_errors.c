@@ -18,7 +18,7 @@ struct errors {
 static void errors_free(void *handler_state)
 {
     struct errors *errors = handler_state;
-    buffer_release(&errors->list.body);
+    list_release(&errors->list);
     free(errors);
 }
 

@@ -90,27 +90,42 @@ void declaration_read(struct slice body, struct buffer *texts, struct declaratio
     struct fields fields;
     fields_init(&fields, body, keys, KEYS, texts);
     *to = (struct declaration){.dry = field_bool(&fields, DRY, false)};
-    buffer_init(&to->items, (2 * DECLARED_MAX + KTH_SCHEDULES_MAX) * sizeof(struct declared));
+    buffer_init(&to->items, 2 * (DECLARED_MAX + KTH_SCHEDULES_MAX) * sizeof(struct declared));
     if (field_is_given(&fields, PREFIX) || field_is_given(&fields, SCHEDULES)) {
         read_prefix(&fields, to);
     }
     read_part(&fields, QUEUES, "", to);
     to->queues_end = to->count;
     read_part(&fields, SCHEDULES, to->prefix, to);
-    to->schedules_end = to->count;
+    to->schedules_end = to->sorted_end = to->count;
     *fault = fields.fault;
+}
+
+static bool has(const struct declaration *declaration, size_t begin, size_t end,
+                const struct declared *item)
+{
+    return begin < end && bsearch(item, declared_at(declaration, begin), end - begin, sizeof *item,
+                                  compare) != NULL;
 }
 
 void declaration_note_schedule(struct declaration *declaration, struct slice name,
                                struct field_error *fault)
 {
     struct declared item = {.effect = 0};
-    size_t count = declaration->schedules_end - declaration->queues_end;
     (void)set_name(&item, "", name);
-    if (count == 0 || bsearch(&item, declared_at(declaration, declaration->queues_end), count,
-                              sizeof item, compare) == NULL) {
+    if (!has(declaration, declaration->queues_end, declaration->schedules_end, &item) &&
+        !has(declaration, declaration->schedules_end, declaration->sorted_end, &item)) {
         append(declaration, &item, fault);
     }
+}
+
+void declaration_sort_obsolete(struct declaration *declaration)
+{
+    const size_t begin = declaration->schedules_end;
+    declaration->sorted_end = declaration->count;
+    if (declaration->count == begin) return;
+    qsort(declared_at(declaration, begin), declaration->count - begin, sizeof(struct declared),
+          compare);
 }
 
 void declaration_check_settings(struct slice settings, struct field_error *fault)

@@ -9,7 +9,9 @@
 
 struct declared {
     char name[KTH_QUEUE_NAME_MAX + 1];
-    uint8_t effect;     /* enum preview_effect */
+    uint8_t effect;     /* The enum preview_effect of the latest preview. */
+    uint8_t applied;    /* The effect of the first command that was sent, or PREVIEW_SAME. */
+    uint32_t size;      /* Of the command. */
     struct slice value; /* A JSON object, or empty for an obsolete schedule. */
 };
 
@@ -21,6 +23,7 @@ struct declaration {
     struct buffer items;
     size_t queues_end;
     size_t schedules_end;
+    size_t sorted_end; /* See declaration_sort_obsolete(). */
     size_t count;
 };
 
@@ -29,9 +32,12 @@ struct declaration {
 void declaration_read(struct slice body, struct buffer *texts, struct declaration *to,
                       struct field_error *fault);
 
-/* Adds the existing schedule @name as obsolete, unless it is declared. */
+/* Adds the existing schedule @name as obsolete, unless it is declared or already obsolete. */
 void declaration_note_schedule(struct declaration *declaration, struct slice name,
                                struct field_error *fault);
+
+/* Call this after noting all existing schedules, each of them once. */
+void declaration_sort_obsolete(struct declaration *declaration);
 
 /* Sets @fault if the JSON object @settings has a queue setting that cannot be declared. */
 void declaration_check_settings(struct slice settings, struct field_error *fault);

@@ -51,12 +51,24 @@ static uint32_t take_settings(struct fields *fields, struct kth_queue_settings *
     return mask;
 }
 
+/* Returns the parts of the selected backoff and retentions that are absent. */
+static uint16_t omitted_parts(const struct fields *fields, uint32_t mask)
+{
+    unsigned omitted = 0;
+#define X(width, name, group) \
+    omitted |= (unsigned)(fields->values[KEY_##name].size == 0) << QUEUE_FIELD_##name;
+    KTH_QUEUE_FIELDS(X)
+#undef X
+    return (uint16_t)(omitted & queue_settings_parts(mask));
+}
+
 void queue_settings_read(struct slice object, struct buffer *texts,
                          struct command_queue_attributes *set, struct field_error *fault)
 {
     struct fields fields;
     fields_init(&fields, object, keys, KEYS, texts);
     set->mask = take_settings(&fields, &set->settings);
+    set->kept = omitted_parts(&fields, set->mask);
     set->parts = queue_attributes_read(&fields, KEY_attributes, &set->attributes);
     if (set->mask == 0 && set->parts == 0) {
         field_error_set(&fields.fault, KTH_ERR_INVALID, NULL,
@@ -83,7 +95,7 @@ bool queue_read_exported(struct slice object, struct buffer *texts,
 
 void queue_change_encode(struct buffer *to, const struct command_queue_attributes *set)
 {
-    if (set->parts == 0 && set->attributes.revision == 0) {
+    if (set->parts == 0 && set->attributes.revision == 0 && set->kept == 0) {
         command_encode_queue_set(to,
                                  &(struct command_queue_set){set->queue, set->mask, set->settings});
         return;

@@ -58,11 +58,7 @@ void bulk_scan_end_page(struct bulk_scan *scan);
 /* Bypasses the window for the rest of the current scan. */
 void bulk_scan_stop_merging(struct bulk_scan *scan);
 
-/* Returns true during a sweep, which is a last scan of the cancelled jobs, without passes. A delete
- * without the repeated passes needs a sweep if it may have cancelled selected dependents. */
-bool bulk_scan_is_sweep(const struct bulk_scan *scan);
-
-/* Starts another scan and returns true if the finished scan has deferred a job, or needs a sweep. */
+/* Starts another scan and returns true if the finished scan has deferred a job. */
 bool bulk_scan_next(struct bulk_scan *scan);
 
 #endif

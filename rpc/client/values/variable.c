@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "rpc/json/user_input.h"
 
@@ -17,6 +18,10 @@ enum kth_status variable_read(const char *name, char **value_out, struct error *
     if (value.size > 0) {
         copy = strndup((const char *)value.data, value.size);
         if (copy == NULL) return error_set(err, KTH_ERR_NOMEM, "not enough memory for %s", name);
+    }
+    if (copy != NULL && user_input_has_comment(copy, false) && access(copy, F_OK) != 0) {
+        free(copy);
+        return error_set(err, KTH_ERR_INVALID, "%s: " USER_INPUT_COMMENT_ERROR, name);
     }
     *value_out = copy;
     return KTH_OK;

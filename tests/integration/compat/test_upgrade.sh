@@ -100,7 +100,7 @@ continues_bulk_action() { # QUEUE
   local node body="{\"where\": {\"queue\": \"$1\", \"states\": [\"scheduled\"]}}"
   jq -nc --arg queue "$1" 'range(3500) | {worker: "w", queue: $queue, schedule_in_ms: 3600000}' >"$scratch/jobs"
   quietly "$kathikon" enqueue --jsonl "$scratch/jobs"
-  for node in 1 2 3 1; do
+  for node in 1 2 3 1 2; do # Four pages, and perhaps a first response that has only the token.
     quietly http "$node" 'jobs/delete?run_ms=0&timeout_ms=600000' --json "$body"
     body=$(jq -c '{next}' "$scratch/said")
   done

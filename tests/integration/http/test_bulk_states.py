@@ -1,7 +1,8 @@
-"""Tests filters with `states`, and the scripts that filters without `states` must keep serving."""
+"""Tests the order and the selection of actions by filter."""
+import re
 from uuid import uuid4
 
-from api import FOREVER_MS, HOUR_MS, ApiTest, get, post, store
+from api import FOREVER_MS, HOUR_MS, LINES, ApiTest, get, post, send, store
 
 WAITING = ["scheduled", "available", "retryable"]
 
@@ -12,7 +13,9 @@ class StatesTest(ApiTest):
         return self.good(post(f"/v1/jobs/{verb}?run_ms=0&timeout_ms={FOREVER_MS}", body))
 
     def start(self, verb, states, **fields):
-        return self.step(verb, {"where": {"queue": self.queue, "states": states}, **fields})
+        """Handles the first page. The first response to a delete has only the continuation token."""
+        first = self.step(verb, {"where": {"queue": self.queue, "states": states}, **fields})
+        return self.step(verb, {"next": first["next"]}) if verb == "delete" else first
 
     def start_idle(self, verb):
         """Starts an action whose first request changes no job, because it looks for cleanups. The action later takes one more job."""
@@ -45,9 +48,43 @@ class StatesTest(ApiTest):
         self.refused(post("/v1/jobs/cancel", {"where": {"state": "available", "states": WAITING}}), 400, "invalid", field="states")
         self.assertEqual(self.show(job)["state"], "available")
 
-    def test_without_states_an_empty_value_matches_every_job(self):
-        self.make()
-        self.assertEqual(self.step("cancel", {"where": {"queue": self.queue, "state": "available", "tag": ""}})["done"], 1)
+    def test_every_kind_of_filter_rejects_an_empty_value(self):
+        batch = post("/v1/batches", {}).json["id"]
+        job = self.make(batch=batch)
+        for where in {"state": "available"}, {"batch": batch}:
+            for field, value in ("tag", ""), ("tag", None), ("queue", None), ("until_ms", None), ("state", None), ("states", []):
+                self.refused(post("/v1/jobs/delete", {"where": {"queue": self.queue, **where, field: value}}), 400, "invalid", field=field)
+        for path in "jobs?state=available&tag", "jobs/search?queue", "jobs/errors?state=discarded&task", "events?job", "tasks?worker":
+            self.refused(get(f"/v1/{path}="), 400, "invalid", field=path.replace("?", "&").split("&")[-1])
+        self.assertEqual([one["id"] for one in self.good(get(f"/v1/jobs?state=available&queue={self.queue}&cursor="))["jobs"]], [job])
+
+    def test_a_delete_takes_a_selected_job_that_an_interrupted_request_has_cancelled(self):
+        for where in {"state": "available"}, {"states": ["available"]}:
+            earlier, selected = self.make(), self.make()
+            self.good(post(f"/v1/jobs/{earlier}/cancel"))
+            first = self.step("delete", {"where": {"queue": self.queue, **where}})
+            self.assertEqual(self.show(selected)["state"], "available")
+            self.good(post(f"/v1/jobs/{selected}/cancel"))
+            self.assertEqual(self.finish("delete", first), (1, 0))
+            self.assertEqual([get(f"/v1/jobs/{job}").status for job in (earlier, selected)], [200, 404])
+
+    def test_a_selection_without_a_queue_needs_one_read_for_each_queue(self):
+        def requests():
+            return int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", get("/metrics").raw.decode())[1])
+
+        jobs = [{"worker": "w", "queue": f"{self.queue}.{number:03}", "tags": [self.queue] * (number % 10 == 0)} for number in range(50)]
+        for job in jobs:
+            self.addCleanup(send, "DELETE", f"/v1/queues/{job['queue']}")
+            self.addCleanup(post, "/v1/jobs/delete", {"where": {"state": "available", "queue": job["queue"]}})
+        self.good(post("/v1/jobs/enqueue", {"jobs": jobs}))
+        used = sum(queue["counts"]["available"] > 0 for queue in get("/v1/queues", Accept=LINES).lines)
+        before, queues, cursor = requests(), [], ""
+        while cursor is not None:
+            page = self.good(get(f"/v1/jobs?state=available&tag={self.queue}&limit=2&cursor={cursor}"))
+            self.assertLessEqual(len(page["jobs"]), 2)
+            queues, cursor = queues + [job["queue"] for job in page["jobs"]], page["cursor"]
+        self.assertEqual(queues, [job["queue"] for job in jobs if job["tags"]])
+        self.assertLess(requests() - before, used + 20)
 
     def test_each_job_is_counted_once(self):
         self.held()
@@ -103,12 +140,13 @@ class StatesTest(ApiTest):
                 self.assertEqual(self.finish(verb, self.step(verb, {"next": cutoff + token[len(cutoff):]})), (0, 0))
                 self.assertEqual(self.show(arrival)["state"], "available")
 
-    def test_a_script_may_resend_its_body_until_nothing_is_done(self):
+    def test_a_script_may_resend_its_body_while_more_remains(self):
         self.make(after=[self.make()])  # Without a dependent, a cancel or a delete skips its first passes.
         for verb, fields in ("cancel", {}), ("delete", {}), ("change", {"queue": self.queue + ".new"}):
             store(1500, queue=self.queue, schedule_in_ms=HOUR_MS, tags=["selected"])
             body = {"where": {"queue": self.queue, "state": "scheduled", "tag": "selected"}, **fields}
-            self.assertEqual([self.step(verb, body)["done"] for _ in range(3)], [1000, 500, 0], verb)
+            self.assertTrue(any(not self.good(post(f"/v1/jobs/{verb}", body))["more"] for _ in range(100)), verb)
+            self.assertEqual(self.good(get(f"/v1/jobs?queue={self.queue}&state=scheduled&tag=selected"))["jobs"], [], verb)
 
     def test_without_dependents_the_first_page_takes_effect(self):
         self.make(queue=self.queue + ".other", after=[self.make(queue=self.queue + ".other")])
@@ -152,11 +190,13 @@ class StatesTest(ApiTest):
         self.assertEqual(get(f"/v1/jobs/search?queue={self.queue}").json["jobs"], [])
 
     def test_a_cancel_of_the_members_of_a_batch_spares_its_callback_job(self):
-        batch = post("/v1/batches", {"job": {"worker": "report", "queue": self.queue}}).json
-        self.make(batch=batch["id"])
-        self.good(post(f"/v1/batches/{batch['id']}/close"))
-        self.assertEqual(self.finish("cancel", self.start("cancel", [*WAITING, "executing"])), (1, 0))
-        self.assertEqual(self.show(batch["job_id"])["state"], "available")
+        for number, where in enumerate([{"states": [*WAITING, "executing"]}, {"state": "available"}]):
+            queue = f"{self.queue}.{number}"
+            batch = post("/v1/batches", {"job": {"worker": "report", "queue": queue}}).json
+            self.make(batch=batch["id"], queue=queue)
+            self.good(post(f"/v1/batches/{batch['id']}/close"))
+            self.assertEqual(self.finish("cancel", self.step("cancel", {"where": {"queue": queue, **where}})), (1, 0))
+            self.assertEqual(self.show(batch["job_id"])["state"], "available")
 
     def test_a_delete_judges_a_dependent_by_its_time_before_the_delete(self):
         for states in {"state": "scheduled"}, {"states": ["scheduled"]}, {"states": ["scheduled", "cancelled"]}:

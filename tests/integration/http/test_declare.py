@@ -1,7 +1,8 @@
 """Tests declared queue settings and schedules, and the lookup of a unique key."""
 import random
+from concurrent.futures import ThreadPoolExecutor
 
-from api import ApiTest, get, post, send
+from api import LINES, ApiTest, get, post, send
 
 RARELY = {"cron": "30 4 29 2 *", "job": {"worker": "report"}}
 
@@ -64,6 +65,31 @@ class DeclareTest(ApiTest):
         self.assertEqual(self.declare(schedules), dict.fromkeys(schedules, "created"))
         self.good(send("PUT", f"/v1/schedules/{self.prefix}z", RARELY), 201)
         self.assertEqual(self.declare({}), dict.fromkeys([*schedules, "z"], "deleted"))
+
+    def test_simultaneous_declarations_leave_one_of_them_whole(self):
+        def declare(number):
+            schedule = {**RARELY, "job": {"worker": "report", "priority": number}}
+            self.declare(dict.fromkeys(["shared", f"own{number}"], schedule), {"max_attempts": number})
+
+        for _ in range(10):
+            with ThreadPoolExecutor(3) as pool:
+                list(pool.map(declare, (1, 2, 3)))
+            winner = self.good(get(f"/v1/queues/{self.queue}"))["max_attempts"]
+            left = {one["name"]: one["job"]["priority"] for one in self.good(get("/v1/schedules"))["schedules"] if self.prefix in one["name"]}
+            self.assertEqual(left, {f"{self.prefix}shared": winner, f"{self.prefix}own{winner}": winner})
+
+    def test_the_limit_of_schedules_applies_to_the_whole_declaration(self):
+        free = 10000 - len(get("/v1/schedules", Accept=LINES).lines) - 1
+        for first in range(0, free, 1000):
+            prefix, schedules = f"{self.queue}-{first}.", dict.fromkeys(map(str, range(min(1000, free - first))), RARELY)
+            self.addCleanup(post, "/v1/declare", {"prefix": prefix, "schedules": {}})
+            self.good(post("/v1/declare", {"prefix": prefix, "schedules": schedules}))
+        for dry in True, False:
+            body = {"prefix": self.prefix, "schedules": {"a": RARELY, "b": RARELY}, "dry": dry}
+            self.assertIn("limit of 10000", self.refused(post("/v1/declare", body), 507, "schedules", done="no"))
+        self.assertEqual(self.declare({"a": RARELY}), {"a": "created"})
+        for dry in True, False:
+            self.assertEqual(self.declare({"b": RARELY}, dry=dry), {"b": "created", "a": "deleted"})
 
     def test_a_schedule_can_have_large_arguments(self):
         large = {"a": {**RARELY, "job": {"worker": "report", "args": random.Random(1).randbytes(500000).hex()}}}

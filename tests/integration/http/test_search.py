@@ -6,6 +6,10 @@ import urllib.parse
 from api import HANG_S, LINES, ApiTest, get, post
 
 
+def query(filters):
+    return urllib.parse.urlencode({name: value for name, value in filters.items() if value is not None})
+
+
 class SearchTest(ApiTest):
     def fail_job(self, worker, reason, **keys):
         """A job that is discarded for @reason; its id."""
@@ -18,7 +22,7 @@ class SearchTest(ApiTest):
     def find(self, what="", **filters):
         """All rows, whatever pages they come in; of the test's queue, unless it says otherwise."""
         rows, cursor = [], ""
-        words = urllib.parse.urlencode({"state": "discarded", "queue": self.queue, **filters})
+        words = query({"state": "discarded", "queue": self.queue, **filters})
         while cursor is not None:
             page = self.good(get(f"/v1/jobs{what}?{words}" + (f"&cursor={cursor}" if cursor else "")))
             rows += page["errors" if what else "jobs"]
@@ -28,7 +32,7 @@ class SearchTest(ApiTest):
     def test_text_is_found_in_all_queues(self):
         job = self.make(args={"to": "grace@example.org", "n": 1970670598291982290})
         self.make(args={"to": "ada@example.org"})
-        for filters in ({"text": "grace@"}, {"text": "1970670598291982290"}, {"text": "grace@", "queue": ""}):
+        for filters in ({"text": "grace@"}, {"text": "1970670598291982290"}, {"text": "grace@", "queue": None}):
             self.assertEqual([row["id"] for row in self.find(state="available", **filters)], [job], filters)
         self.assertEqual(self.find(state="available", text="linus"), [])
         self.refused(get("/v1/jobs?state=available&text=" + "x" * 256), 400, "invalid")
@@ -42,7 +46,7 @@ class SearchTest(ApiTest):
 
     def search(self, **filters):
         """Of all pages the jobs, and what the first one tells."""
-        words = urllib.parse.urlencode({"queue": self.queue, "limit": 2, "counts": "true", **filters})
+        words = query({"queue": self.queue, "limit": 2, "counts": "true", **filters})
         first = page = self.whole_page(words)
         rows = page["jobs"]
         while page["cursor"] is not None:
@@ -64,7 +68,7 @@ class SearchTest(ApiTest):
         self.assertEqual(self.search(text="ada", order="oldest")[0], [failed, done, waits])
         self.assertEqual(self.search(text="ada", state="completed")[0], [done])
         self.assertEqual(self.search(text=other[-9:])[0], [other])
-        self.assertEqual(self.search(queue="", text=other, state="available", counts="false")[0], [other])
+        self.assertEqual(self.search(queue=None, text=other, state="available", counts="false")[0], [other])
         self.assertEqual(len(self.search()[0]), 4)
         self.refused(get("/v1/jobs/search?order=up"), 400, "invalid", field="order")
         self.refused(get("/v1/jobs/search?cursor=00"), 400, "invalid", field="cursor")
@@ -138,7 +142,7 @@ class SearchTest(ApiTest):
             self.make()
             self.good(post("/v1/jobs/cancel", {"where": {"state": "available", "queue": self.queue}}))
         last = self.fail_job("w", "a")
-        for queue in (self.queue, ""):  # of all queues discarded jobs are another list
+        for queue in (self.queue, None):  # of all queues discarded jobs are another list
             rows = self.find(since_ms=at_ms + 1, queue=queue, worker="w")
             self.assertEqual([row["id"] for row in rows], [last])
         self.assertEqual([row["id"] for row in self.find(until_ms=at_ms + 1)], [first])

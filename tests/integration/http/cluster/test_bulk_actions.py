@@ -1,9 +1,11 @@
 """Tests a bulk action whose successive requests go to different nodes."""
+import contextlib
+import http.client
 import itertools
 import signal
 import threading
 
-from api import FOREVER_MS, HOUR_MS, LINES, get, store
+from api import FOREVER_MS, LINES, get, send, store
 from harness import wait_for
 from nodes import NODES, NodesTest
 
@@ -49,14 +51,24 @@ class RunsTest(NodesTest):
         self.assertEqual(sum(answer["done"] for answer in answers), COUNT)
         self.assertEqual(self.counts(other), {"available": len(later), "cancelled": COUNT})
 
-    def test_a_request_without_states_makes_progress_if_its_first_pass_is_slow(self):
-        store(1499, queue=self.queue, schedule_in_ms=HOUR_MS)
-        self.make(after=[self.make(queue=self.queue + "-up")])  # Without a dependent, the cancel skips its first passes.
+    def test_a_delete_finishes_if_the_leader_dies_while_it_serves_the_request(self):
+        def interrupted():
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                send("POST", "/v1/jobs/delete", body, address=leader.http)
+
+        store(COUNT // 8, queue=self.queue)
         leader = self.leader()
-        leader.process.send_signal(signal.SIGSTOP)
-        threading.Timer(1.5, leader.process.send_signal, [signal.SIGCONT]).start()  # The passes get one second to reach a job.
-        first = self.ask(self.others(leader)[0], "POST", "/v1/jobs/cancel?run_ms=0", {"where": {"state": "scheduled", "queue": self.queue}})
-        self.assertEqual([answer["done"] for answer in self.go_on(first)][:2], [1000, 500])
+        node = self.others(leader)[0]
+        body = {"next": self.ask(node, "POST", "/v1/jobs/delete?run_ms=0", {"where": {"state": "available", "queue": self.queue}})["next"]}
+        run = threading.Thread(target=interrupted)
+        run.start()
+        wait_for(lambda: self.counts(node) != {"available": COUNT // 8}, "no job has changed")
+        leader.kill()
+        run.join()
+        while (answer := self.ask(node, "POST", f"/v1/jobs/delete?timeout_ms={FOREVER_MS}", body))["more"]:
+            body = {"next": answer["next"]}
+        leader.start()
+        self.assertEqual(self.counts(node), {})
 
     def test_an_ordered_group_keeps_its_order_if_the_leader_dies_during_its_move(self):
         def order(queue):
