@@ -39,4 +39,8 @@ enum kth_status pem_check(const struct config *config, struct error *err);
 /* Returns true if the file @path has a certificate that only a client can use. */
 bool pem_is_client_only(const char *path);
 
+/* Returns true if @given names an existing file, with or without its quotes. Such a path is accepted
+ * even if it looks like a mistake, because a node's data may be there. */
+bool config_path_exists(const char *given);
+
 #endif

@@ -274,19 +274,66 @@ bool config_value_hides_items(const char *line)
     return any;
 }
 
+bool config_path_exists(const char *given)
+{
+    char path[CONFIG_VALUE_MAX];
+    const struct slice plain = user_input_plain(slice_text(given));
+    (void)snprintf(path, sizeof path, "%.*s", (int)plain.size, (const char *)plain.data);
+    return access(given, F_OK) == 0 || access(path, F_OK) == 0;
+}
+
+static bool is_quote(char c)
+{
+    return c == '"' || c == '\'';
+}
+
 /* Copies @given to @text_out without its surrounding quotes and whitespace. The path of an existing
  * file is copied unchanged, because a node's data may be there. If @key takes a list, semicolons
- * become commas. */
+ * become commas, and the items lose their quotes. */
 static void normalize(const struct config_key *key, const char *given,
                       char text_out[CONFIG_VALUE_MAX])
 {
     struct slice plain = user_input_plain(slice_text(given));
+    bool is_list = config_value_is_list(key);
     if (key->type == CONFIG_TEXT && access(given, F_OK) == 0) plain = slice_text(given);
-    memcpy(text_out, plain.data, plain.size);
-    text_out[plain.size] = '\0';
-    for (char *at = text_out; config_value_is_list(key) && *at != '\0'; at++) {
-        if (*at == ';') *at = ',';
+    for (size_t i = 0; i < plain.size; i++) {
+        char c = (char)plain.data[i];
+        if (is_list && c == ';') c = ',';
+        if (!is_list || !is_quote(c)) *text_out++ = c;
     }
+    *text_out = '\0';
+}
+
+static enum kth_status path_set(const struct config_key *key, const char *text, char *field,
+                                struct error *err)
+{
+    size_t size = strlen(text);
+    const char *why = NULL;
+    if (size > 0 && (is_quote(text[0]) || is_quote(text[size - 1]))) {
+        why = "a quote is unmatched: add or remove a quote";
+    }
+    if (strchr(text, '\r') != NULL) why = "it has a bare carriage return: use LF line endings";
+    if (why != NULL && access(text, F_OK) != 0) return error_set(err, KTH_ERR_INVALID, "%s", why);
+    return text_set(key, text, field, err);
+}
+
+/* Returns true if each item of @text can be a host, which may have a port or be a URL. */
+static bool is_host_list(const char *text)
+{
+    static const char separators[] = ", \t";
+    for (text += strspn(text, separators); *text != '\0'; text += strspn(text, separators)) {
+        const size_t size = strcspn(text, separators);
+        bool has_brackets = memchr(text, '[', size) != NULL;
+        if (has_brackets != (memchr(text, ']', size) != NULL)) return false;
+        if (has_brackets && memchr(text, ':', size) == NULL) return false;
+        for (size_t i = 0; i < size; i++) {
+            if (!isalnum((unsigned char)text[i]) && strchr(".-_:/[]%", text[i]) == NULL) {
+                return false;
+            }
+        }
+        text += size;
+    }
+    return true;
 }
 
 enum kth_status config_value_set(struct config *config, const struct config_key *key,
@@ -304,7 +351,8 @@ enum kth_status config_value_set(struct config *config, const struct config_key 
     case CONFIG_QUEUES:
         return is_queue_list(text) ? text_set(key, text, field, err) : reject(err, key);
     case CONFIG_HOSTS:
-    case CONFIG_TEXT: return text_set(key, text, field, err);
+        return is_host_list(text) ? text_set(key, text, field, err) : reject(err, key);
+    case CONFIG_TEXT: return path_set(key, text, field, err);
     case CONFIG_ADDRESS:
         if (text[0] != '\0') return address_set(text, field, err);
         *field = '\0'; /* An empty value selects the default. */

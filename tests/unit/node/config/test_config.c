@@ -282,6 +282,16 @@ static const struct {
     {"hold_level", "90", "it must be 9 to", false},
     {"node_id", "", "it must be 1 to", false},
     {"data", "/d\r", "/d", false},
+    {"data", "\"/d", "a quote is unmatched", false},
+    {"data", "'/d\"", "a quote is unmatched", false},
+    {"data", "/d's files", "/d's files", false},
+    {"data", "/d # the disk", "comment cannot follow a value", false},
+    {"data", "\"/d\" # the disk", "comment cannot follow a value", false},
+    {"http_hosts", "a.example # the proxy", "comment cannot follow a value", false},
+    {"http_hosts", "\"a.example\", \"b.example\"", "a.example, b.example", false},
+    {"http_hosts", "[\"a.example\", \"b.example\"]", "it must be host names", false},
+    {"http_hosts", "[::1]:80 https://a.example/", "[::1]:80 https://a.example/", false},
+    {"data", "/d\rKATHIKON_NODE_ID=2", "bare carriage return", false},
     {"data", "~/d", "use an absolute path", false},
     {"members", "1=127.0.0.1:7;2=127.0.0.1:8", "1=127.0.0.1:7 2=127.0.0.1:8", false},
     {"members", "1=127.0.0.1:7; 2=127.0.0.1:8,", "1=127.0.0.1:7 2=127.0.0.1:8", false},
@@ -357,6 +367,26 @@ TEST(a_path_with_quotes_that_is_there_is_taken_as_it_stands)
     assert_int_equal(load("", environment), KTH_OK);
     assert_string_equal(config.data, name);
     (void)unlink(name);
+}
+
+TEST(a_variable_with_a_comment_is_rejected_unless_that_path_exists)
+{
+    static const char *const names[] = {"XXXXXX # a", "XXXXXX# it", "XXXXXX#all", "XXXXXX ; a"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        char variable[64];
+        char *words[] = {variable, NULL};
+        char *none[] = {(char *)(uintptr_t) "kathikond", NULL};
+        (void)snprintf(variable, sizeof(variable), "KATHIKON_DATA=/tmp/kathikon-%s", names[i]);
+        char *name = strchr(variable, '/');
+        int fd = mkstemps(name, 4);
+        assert_true(fd >= 0);
+        (void)close(fd);
+        assert_int_equal(config_load(1, none, words, &config, &err), KTH_OK);
+        assert_string_equal(config.data, name);
+        (void)unlink(name);
+        assert_int_equal(config_load(1, none, words, &config, &err), KTH_ERR_INVALID);
+        expect_words("KATHIKON_DATA: a comment cannot follow a value");
+    }
 }
 
 TEST(a_line_that_is_too_long_is_refused_not_cut)
