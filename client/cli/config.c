@@ -11,7 +11,6 @@
 #include "client/cli/commands.h"
 #include "client/cli/global_settings.h"
 #include "client/cli/input/line_reader.h"
-#include "client/cli/service_log.h"
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/suggest.h"
 #include "rpc/client/values/variable.h"
@@ -78,6 +77,17 @@ static const char *value_error(enum cli_global key, const char *value)
     return message;
 }
 
+/* Returns why @value does not mean what its author intended, or NULL. */
+static const char *mistake_in(enum cli_global key, const char *value)
+{
+    bool is_path = key == CLI_GLOBAL_TOKEN_FILE;
+    if (is_path && access(value, F_OK) == 0) return NULL;
+    if (is_path && value[0] == '~') return "use an absolute path, because only a shell expands ~";
+    bool has_comment = strstr(value, " #") != NULL || strstr(value, "\t#") != NULL ||
+                       (is_path && strstr(value, " ;") != NULL);
+    return has_comment ? USER_INPUT_COMMENT_ERROR : NULL;
+}
+
 const char *config_apply_line(struct cli *cli, char *line)
 {
     static char message[128]; /* The CLI is single-threaded. */
@@ -94,6 +104,8 @@ const char *config_apply_line(struct cli *cli, char *line)
         return message;
     }
     char *value = terminated(parsed.value, plain);
+    const char *why = mistake_in(key, value);
+    if (why != NULL) return why;
     if (key == CLI_GLOBAL_NODES) {
         (void)snprintf(cli->config_nodes, sizeof(cli->config_nodes), "%s", value);
         value = cli->config_nodes;
@@ -101,7 +113,7 @@ const char *config_apply_line(struct cli *cli, char *line)
     if (key == CLI_GLOBAL_TOKEN_FILE) {
         return cli_use_token_file(value, false) ? NULL : "token_file could not be set";
     }
-    const char *why = value_error(key, value);
+    why = value_error(key, value);
     if (why == NULL) (void)cli_global_set(cli, key, value);
     return why;
 }
@@ -131,61 +143,27 @@ static struct config_line parse_copy(struct slice line, char copy[LINE_BYTES])
     return config_line_parse(copy);
 }
 
-/* Returns why @line probably does not mean what its author intended, or NULL. Such a line is not an
- * error, because a flag or a variable may override the setting. */
-static const char *line_warning(struct slice line)
-{
-    char copy[LINE_BYTES];
-    line = user_input_trim(line);
-    if (line.size == 0) return NULL;
-    if (memchr(line.data, '\r', line.size) != NULL) {
-        return "a bare carriage return does not end a line; save the file with LF or CRLF line "
-               "endings";
-    }
-    struct config_line parsed = parse_copy(line, copy);
-    if (parsed.cli_key < 0) return NULL;
-    const char *value = terminated(parsed.value, user_input_plain(slice_text(parsed.value)));
-    bool is_path = keys[parsed.cli_key].key == CLI_GLOBAL_TOKEN_FILE;
-    if (is_path && access(value, F_OK) == 0) return NULL;
-    if (is_path && value[0] == '~') return "use an absolute path, because only a shell expands ~";
-    bool has_comment = strstr(value, " #") != NULL || strstr(value, "\t#") != NULL ||
-                       (is_path && strstr(value, " ;") != NULL);
-    return has_comment ? "the comment is read as part of the value; put it on a separate line"
-                       : NULL;
-}
-
-/* Appends each line of the file to @lines as a string. A line that is too long becomes LINE_BYTES
- * spaces. Warns about the first suspicious line. Returns 0 or an errno value, which is EMSGSIZE if
+/* Appends each line of the file to @lines as a string. A line that is too long is cut to
+ * LINE_BYTES. Returns 0 or an errno value, which is EMSGSIZE if
  * the file is too large, and EILSEQ if it has a zero byte. */
-static int read_lines(int fd, const char *path, struct buffer *lines)
+static int read_lines(int fd, struct buffer *lines)
 {
     struct line_reader in;
     struct slice text;
-    const char *warning = NULL;
-    size_t number = 0;
     bool has_zero = false;
     line_reader_init(&in, fd, (struct line_limits){LINE_BYTES, FILE_BYTES_MAX});
     while (!lines->failed && in.bytes <= FILE_BYTES_MAX && line_reader_next(&in, &text)) {
         char line[LINE_BYTES + 1] = "";
         has_zero = text.size > 0 && memchr(text.data, '\0', text.size) != NULL;
         if (has_zero) break;
-        if (text.size < LINE_BYTES) {
-            (void)snprintf(line, sizeof(line), "%.*s", (int)text.size, (const char *)text.data);
-        } else {
-            memset(line, ' ', LINE_BYTES);
-        }
+        int size = text.size < LINE_BYTES ? (int)text.size : LINE_BYTES;
+        (void)snprintf(line, sizeof(line), "%.*s", size, (const char *)text.data);
         buffer_put(lines, line, strlen(line) + 1);
-        if (warning != NULL) continue;
-        warning = line_warning(text);
-        number++;
     }
     int error = lines->failed ? ENOMEM : in.error;
     if (has_zero) error = EILSEQ;
     if (in.bytes > FILE_BYTES_MAX) error = EMSGSIZE;
     line_reader_release(&in);
-    if (error == 0 && warning != NULL && service_log_is_writable()) {
-        cli_message("warning: %s, line %zu: %s", path, number, warning);
-    }
     return error;
 }
 
@@ -203,6 +181,12 @@ static void report_unreadable(const char *path, int error)
     }
 }
 
+static bool has_bare_carriage_return(const char *line)
+{
+    line += strcspn(line, "\r");
+    return line[strspn(line, "\r")] != '\0';
+}
+
 /* Applies every line of the file. Prints the first error and returns false if a line is invalid.
  * Set @shared if the file could be a node's configuration. If it contains a node setting, only the
  * CLI's keys are then read. */
@@ -210,7 +194,7 @@ static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
 {
     struct buffer lines;
     buffer_init(&lines, SIZE_MAX);
-    int error = read_lines(fd, path, &lines);
+    int error = read_lines(fd, &lines);
     if (error != 0) report_unreadable(path, error);
     bool good = error == 0;
     bool of_node = good && shared && has_node_setting(&lines);
@@ -218,9 +202,15 @@ static bool apply_lines(struct cli *cli, int fd, const char *path, bool shared)
         char *line = (char *)lines.data + at;
         char copy[LINE_BYTES];
         at += strlen(line) + 1;
-        if (of_node && parse_copy(slice_text(line), copy).cli_key < 0) continue;
-        bool fits = strlen(line) < LINE_BYTES;
-        const char *why = fits ? config_apply_line(cli, line) : "the line is longer than 511 bytes";
+        const char *why = NULL;
+        if (has_bare_carriage_return(line)) {
+            why =
+                "a line ends in a bare carriage return: save the file with LF or CRLF line endings";
+        } else if (strlen(line) >= LINE_BYTES) {
+            if (!of_node) why = "the line is longer than 511 bytes";
+        } else if (!of_node || parse_copy(slice_text(line), copy).cli_key >= 0) {
+            why = config_apply_line(cli, line);
+        }
         if (why != NULL) cli_message("%s, line %zu: %s", path, number, why);
         good = why == NULL;
     }

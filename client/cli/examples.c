@@ -63,6 +63,7 @@ static const char *const examples[] = {
     "cron list",
     "cron show nightly",
     "cron set nightly '0 3 * * *' --worker report.daily --zone Europe/Berlin",
+    "cron set nightly '0 4 * * *' --unset zone",
     "cron pause nightly",
     "cron resume nightly",
     "cron run nightly",

@@ -176,7 +176,12 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 				Done, Refused int
 				Detail, Next  string
 			}
-			failure := s.request(ctx, http.MethodPost, "/v1/jobs/"+action, body, &part)
+			path := "/v1/jobs/" + action
+			if action == "delete" && body["where"] != nil {
+				// The continuation token comes first, so that a resent request finds the jobs that a failed node has cancelled.
+				path += "?run_ms=0"
+			}
+			failure := s.request(ctx, http.MethodPost, path, body, &part)
 			total.Done += part.Done
 			if part.Refused > 0 {
 				total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)

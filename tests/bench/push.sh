@@ -12,7 +12,7 @@ cat >nginx.conf <<EOF
 daemon off; master_process off; pid nginx.pid; events {}
 http {
   access_log off; $(printf '%s_temp_path temp; ' client_body proxy fastcgi uwsgi scgi)
-  server { listen 127.0.0.1:$port; return 204; }
+  server { listen 127.0.0.1:$port; add_header Kathikon-Handled true; return 204; }
 }
 EOF
 PATH=$PATH:/usr/sbin nginx -p "$scratch" -c nginx.conf -e stderr &

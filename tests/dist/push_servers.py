@@ -17,6 +17,7 @@ class Endpoint(BaseHTTPRequestHandler):
         job = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         body = b"" if "ping" in job else json.dumps(job["id"]).encode()
         self.send_response(200 if body else 204)
+        self.send_header("Kathikon-Handled", "true")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

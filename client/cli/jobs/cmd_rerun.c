@@ -294,8 +294,7 @@ static int rerun_run(struct cli *cli)
             return cli_usage(
                 cli, "--args is empty; to remove the arguments, pass --args-file /dev/null");
         }
-        args_warn_if_mistyped("--args", slice_text(given.args));
-        return rerun_corrected(cli, slice_text(given.args));
+        return args_check(given.args) ? rerun_corrected(cli, slice_text(given.args)) : CLI_USAGE;
     }
     if (given.args_file == NULL) {
         return given.queue == NULL ? rerun_unchanged(cli) : cli_change_each_id(cli, rerun_in_queue);

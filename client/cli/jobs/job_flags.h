@@ -46,9 +46,6 @@ const char *job_until_text(const struct kth_unique *unique, char text[UNTIL_TEXT
 void job_flags_begin(void);
 struct kth_new_job *job_flags_end(const struct cli *cli);
 
-/* Prints a usage error and returns false if a flag lacks another flag that it requires. */
-bool job_flags_check(const struct cli *cli);
-
 /* Parses "cancel", "run" or "wait". Returns false for any other text. */
 bool job_if_failed_read(const char *text, uint8_t *if_failed_out);
 

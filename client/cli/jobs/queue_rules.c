@@ -19,28 +19,51 @@ uint32_t rules_mask(const struct cli *cli)
            (cli_given(cli, "waiting-max") ? KTH_RULE_WAITING_MAX : 0);
 }
 
-int rules_set(const struct cli *cli, uint32_t mask)
+/* Calls @store with the queue's current facts until they are not outdated. Returns the exit code. */
+static int update(const struct cli *cli,
+                  enum kth_status (*store)(const struct cli *cli, const struct queue_facts *facts))
 {
-    const char *queue = cli->argv[0];
-    struct kth_queue_rules rules = {.waiting_max = 0};
-    enum kth_status status = kth_queue_rules(cli->client, queue, &rules);
-    if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return cli_failed(cli, queue, status);
+    enum kth_status status = KTH_ERR_CONFLICT;
+    for (unsigned i = 0; i < CONFLICTS_MAX && status == KTH_ERR_CONFLICT; i++) {
+        struct queue_facts facts = {.attributes.revision = 0};
+        struct call call;
+        status = queue_facts_get(cli->client, cli->argv[0], &call, &facts);
+        if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) status = store(cli, &facts);
+        call_release(&call);
+    }
+    if (status == KTH_ERR_MISUSE) return cli_usage(cli, "%s", kth_client_error(cli->client));
+    return status == KTH_OK ? CLI_OK : cli_failed(cli, cli->argv[0], status);
+}
+
+static enum kth_status rules_store(const struct cli *cli, const struct queue_facts *facts)
+{
+    struct command_queue_attributes command = {.queue = slice_text(cli->argv[0]),
+                                               .parts = (uint8_t)rules_mask(cli),
+                                               .attributes.revision = facts->attributes.revision};
+    struct queue_attributes rules = facts->attributes;
+    struct call call;
     rules.waiting_max = rule_flags.waiting_max;
     if (cli_given(cli, "dead-letter-after")) {
         rules.dead_letter_after = rule_flags.dead_letter_after;
-        if (rules.dead_letter_after == 0) rules.dead_letter_queue[0] = '\0';
+        if (rules.dead_letter_after == 0) rules.dead_letter_queue = slice_of(NULL, 0);
     }
     if (rule_flags.dead_letter_queue != NULL) {
-        /* A truncated name is still too long, so the cluster rejects it. */
-        (void)snprintf(rules.dead_letter_queue, sizeof(rules.dead_letter_queue), "%s",
-                       rule_flags.dead_letter_queue);
+        rules.dead_letter_queue = slice_text(rule_flags.dead_letter_queue);
     }
-    if ((rules.dead_letter_after == 0) != (rules.dead_letter_queue[0] == '\0')) {
-        return cli_usage(cli, "a dead-letter rule needs both --dead-letter-queue and a "
-                              "--dead-letter-after of at least 1");
+    if ((rules.dead_letter_after == 0) != (rules.dead_letter_queue.size == 0)) {
+        return client_fail(cli->client, KTH_ERR_MISUSE,
+                           "a dead-letter rule needs both --dead-letter-queue and a "
+                           "--dead-letter-after of at least 1");
     }
-    status = kth_queue_set_rules(cli->client, queue, mask, &rules);
-    return status == KTH_OK ? CLI_OK : cli_failed(cli, queue, status);
+    queue_attributes_copy(&command.attributes, &rules, command.parts);
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    command_encode_queue_attributes(&call.command, &command);
+    return client_request_and_release(cli->client, &call);
+}
+
+int rules_set(const struct cli *cli)
+{
+    return update(cli, rules_store);
 }
 
 int visibility_check(const struct cli *cli)
@@ -80,15 +103,7 @@ static enum kth_status visibility_store(const struct cli *cli, const struct queu
 
 int visibility_set(const struct cli *cli)
 {
-    enum kth_status status = KTH_ERR_CONFLICT;
-    for (unsigned i = 0; i < CONFLICTS_MAX && status == KTH_ERR_CONFLICT; i++) {
-        struct queue_facts facts = {.attributes.revision = 0};
-        struct call call;
-        status = queue_facts_get(cli->client, cli->argv[0], &call, &facts);
-        if (status == KTH_OK || status == KTH_ERR_NOT_FOUND) status = visibility_store(cli, &facts);
-        call_release(&call);
-    }
-    return status == KTH_OK ? CLI_OK : cli_failed(cli, cli->argv[0], status);
+    return update(cli, visibility_store);
 }
 
 void visibility_print(const char *name, const struct queue_attributes *rules)

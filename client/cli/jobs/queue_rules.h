@@ -32,7 +32,7 @@ extern struct rule_flags rule_flags;
 uint32_t rules_mask(const struct cli *cli);
 
 /* Changes the rules of the queue cli->argv[0], and returns the exit code. */
-int rules_set(const struct cli *cli, uint32_t mask);
+int rules_set(const struct cli *cli);
 
 /* Prints a usage error if SQS does not allow --visibility-timeout or the queue's name. Returns the
  * exit code. */

@@ -24,7 +24,7 @@ export class Management {
   }
 
   async find(options) {
-    const query = {key: nonempty("unique", options.unique), queue: options.queue || ""};
+    const query = {key: nonempty("unique", options.unique), queue: "queue" in options ? nonempty("queue", options.queue) : ""};
     checkNames(options, ["unique", "queue", "signal"], "find");
     return (await this.request("GET", "/v1/unique", undefined, query, {signal: options.signal})).job;
   }

@@ -82,7 +82,9 @@ export class Selection {
     try {
       for (const where of fields.dry ? states.map((state) => ({state})) : [{states}]) {
         for (let body = {where: {...this.where, ...where}, ...fields}; body;) {
-          const {done = 0, refused = 0, detail, more, next} = await this.client.request("POST", `/v1/jobs/${action}`, body, undefined, this.options);
+          // A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
+          const query = action === "delete" && body.where ? {run_ms: 0} : undefined;
+          const {done = 0, refused = 0, detail, more, next} = await this.client.request("POST", `/v1/jobs/${action}`, body, query, this.options);
           total.done += done;
           if (refused > 0) Object.assign(total, {refused: total.refused + refused, reason: total.reason || detail});
           body = more && {next};

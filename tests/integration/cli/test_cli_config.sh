@@ -49,11 +49,12 @@ expect 2 "config, line 2: color must be 'auto', 'always' or 'never', not 'no'" '
 passed 'an invalid value is reported once, with its key and the valid values'
 
 while IFS='|' read -r text message; do
-  expect 0 "warning: config, line 2: $message" "\n$text" --token-file token
+  expect 2 "config, line 2: $message" "\n$text" --token-file token
 done <<'CASES'
-# production\rnodes = 127.0.0.1:1\r|a bare carriage return does not end a line; save the file with LF or CRLF line endings
+# production\rnodes = 127.0.0.1:1\r|a line ends in a bare carriage return: save the file with LF or CRLF line endings
 token_file = ~/token|use an absolute path, because only a shell expands ~
-token_file = token ; mine|the comment is read as part of the value; put it on a separate line
-nodes = 127.0.0.1:1 # production|the comment is read as part of the value; put it on a separate line
+token_file = token ; mine|a comment cannot follow a value: put the comment on a separate line
+nodes = 127.0.0.1:1 # production|a comment cannot follow a value: put the comment on a separate line
 CASES
-passed 'a misread line causes a warning, and flags and variables still override it'
+KATHIKON_TIMEOUT='5s # short' expect 2 'KATHIKON_TIMEOUT: a comment cannot follow a value: put the comment on a separate line' ''
+passed 'a line or a variable that would be misread is an error'

@@ -32,17 +32,36 @@ expect_json '.queue == "c"' show "$(cat out)"
 passed 'a repeated flag accumulates, or warns and keeps its last value'
 
 echo '{"to":"ada",}' >mistyped
-for command in 'enqueue task --args {to:ada}' "enqueue task --args '{}'" 'enqueue task --args-file mistyped' \
-  'batch open --then task --args {' 'cron set yearly @yearly --task report --args {'; do
-  read -ra words <<<"$command"
-  run 0 "${words[@]}"
+for args in '{to:ada}' "'{\"to\":1}'" "{'to': 1}" '{"to":1' '{\"to\":1}' '{“to”:1}' '{ to = 1 }' '[{to:ada}]' "['a']" '[a,b]' '[1,'; do
+  run 2 enqueue task --args "$args"
   expect_text err 'invalid JSON'
 done
-for args in hello '' '[1,' ' {"order":123456789012345678901234567890}'; do
+for command in 'enqueue task' 'batch open --then task' 'cron set yearly @yearly --task report' "rerun $first"; do
+  read -ra words <<<"$command"
+  run 2 "${words[@]}" --args '{to:ada}'
+  expect_text err --args-file
+  [ "${words[0]}" != rerun ] || continue
+  run 0 "${words[@]}" --args-file mistyped
+  expect_text err 'sent as plain text'
+done
+expect_json '.args == "{\"to\":\"ada\",}\n"' cron show yearly
+for args in hello '' '{name} left: bye' '{{.Name}}' '[INFO] done' '[1, 2] are numbers' '"{a:1}"' ' {"order":123456789012345678901234567890}'; do
   run 0 enqueue task --args "$args"
   expect_messages 0
 done
-passed 'only arguments that start like a JSON object but are invalid get a warning'
+passed '--args rejects mistyped JSON and accepts plain text, and --args-file sends any bytes'
+
+printf '{"worker":"w","queue":"%s"}\n' '' ' ' >blank-queue.jsonl
+echo '{"worker":"w"}' | gzip >gzip.jsonl
+printf '{"worker":"w"}\r{"worker":"w"}\r' >carriage-return.jsonl
+echo '# first, the mails' >comment.jsonl
+echo '{"worker":"w","args":[1,NaN]}' >NaN.jsonl
+for cause in 'blank-queue:queue: must not be empty' 'gzip:compressed with gzip' 'carriage-return:bare carriage return' comment:comments 'NaN:NaN and Infinity'; do
+  run 1 enqueue --jsonl "${cause%%:*}.jsonl" --queue other
+  expect_text err "${cause#*:}"
+  [ ! -s out ] || fail "$cause: a job was enqueued"
+done
+passed 'an invalid line of JSON Lines names its cause'
 
 on_terminal 'queues set typo --rate 10/s'
 expect_text screen 'typo: the queue did not exist and was created'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the warnings about replaced jobs, skipped dead letters, refilled rate limits, closed batches and a fast cluster clock.
+# Tests the warnings about replaced jobs, skipped dead letters, closed batches and a fast cluster clock.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
@@ -29,15 +29,6 @@ warns "unique jobs such as $new are still discarded" dead retry --queue dead
 unless_hung "$kathikon" work --queue dead --exec true --max-jobs 1 2>/dev/null
 warns '' dead retry --queue dead
 passed 'dead retry names a unique job that it has skipped'
-
-warns '' queues set rate --rate 9/1d
-warns '' queues set rate --rate 3/1d # The bucket was full.
-for _ in 1 2; do debounce rate >out && discard rate; done
-warns '' queues set rate --rate 3/1d
-warns 'a burst of 2 jobs can start now; to limit bursts, divide the count and the period' queues set rate --rate 2/1d
-warns '' queues set rate --rate 9/1d
-warns '' queues set rate --rate none
-passed 'queues set warns if a lower rate adds tokens'
 
 token=$("$kathikon" user set producer enqueue:default 2>err) || fail "$(cat err)"
 printf '{"worker":"%s"}\n' a >short

@@ -7,6 +7,7 @@ import re
 import shlex
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import BUILD, ENVIRONMENT, HANG_S, Cluster
 
@@ -24,9 +25,11 @@ names = (f"name{number}" for number in itertools.count())
 
 
 class UpdateTest(unittest.TestCase):
+    node_settings = {}
+
     @classmethod
     def setUpClass(cls):
-        [cls.node] = cls.enterClassContext(Cluster(1, segment_size="8M"))
+        [cls.node] = cls.enterClassContext(Cluster(1, segment_size="8M", **cls.node_settings))
 
     def kathikon(self, words, code=0, token="", stdout=subprocess.PIPE):
         environment = {**ENVIRONMENT, "KATHIKON_NODES": self.node.client, "KATHIKON_CONFIG": os.devnull, "KATHIKON_TIMEOUT": f"{HANG_S}s",
@@ -42,33 +45,16 @@ class QueueTest(UpdateTest):
         record = self.node.call("GET", f"/v1/queues/{queue}")
         return {key: record.get(key) for key in QUEUE}
 
-    def new_queue(self, **settings):
+    def new_queue(self):
         queue = next(names)
-        self.node.call("PATCH", f"/v1/queues/{queue}", QUEUE | settings)
+        self.node.call("PATCH", f"/v1/queues/{queue}", QUEUE)
         return queue
 
-    def test_a_script_reads_the_old_settings_only_if_it_can_omit_a_part(self):
-        def requests(flags):
-            def total():
-                return int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", self.node.call("GET", "/metrics"))[1])
-            queue, before = self.new_queue(), total()
+    def check_flags(self, flags, changes):
+        with self.subTest(flags):
+            queue = self.new_queue()
             self.kathikon(f"queues set {queue} {flags}")
-            return total() - before
-
-        for flags in "--max-attempts 5", "--executing-max 2 --lease 1m --jitter 5":
-            self.assertEqual(requests(flags) + 1, requests(f"{flags} --backoff-cap 1h"), flags)
-
-    def check_flags(self, flags, changes, remedies=(), **before):
-        """Checks what the flags change, and that the remedies in the warnings restore the values that the command has reset."""
-        with self.subTest(flags, **before):
-            queue = self.new_queue(**before)
-            messages = self.kathikon(f"queues set {queue} {flags}").stderr
-            self.assertEqual(self.settings(queue), QUEUE | before | changes)
-            self.assertEqual(re.findall(r"was reset to its default; to keep its value, \w+ (--\S+ \S+)", messages), list(remedies))
-            if remedies:
-                self.assertNotIn("was reset", self.kathikon(f"queues set {queue} {flags} {' '.join(remedies)}").stderr)
-                differences = self.settings(queue).items() - (QUEUE | before).items()
-                self.assertEqual(len(differences), 1, differences)
+            self.assertEqual(self.settings(queue), QUEUE | changes)
 
     def test_a_flag_changes_only_its_setting(self):
         for flags, changes in {"--executing-max 8": {"executing_max": 8}, "--rate 1/2s": {"rate_period_ms": 2000},
@@ -77,32 +63,29 @@ class QueueTest(UpdateTest):
                                "--dead-letter-queue other": {"dead_letter_queue": "other"}, "--visibility-timeout 20s": {}}.items():
             self.check_flags(flags, changes)
 
-    def test_a_count_alone_keeps_only_an_age_above_the_default(self):
+    def test_a_retention_flag_changes_only_the_parts_that_it_names(self):
         for state in STATES:
             age, count = f"{state}_ms", f"{state}_count"
-            for kept in 0, 7 * DAY + 1, 30 * DAY:
-                self.check_flags(f"--keep-{state} 100", {count: 100}, **{age: kept})
-            for reset, text in (60_000, "1m"), (7 * DAY, "7d"):
-                self.check_flags(f"--keep-{state} 100", {age: 0, count: 100}, [f"--keep-{state} {text},100"], **{age: reset})
+            for value, changes in {"100": {count: 100}, "1h": {age: 3_600_000}, "1d,100": {age: DAY, count: 100}, "default": {age: 0, count: 0},
+                                   "1d,default": {age: DAY, count: 0}, "default,100": {age: 0, count: 100}}.items():
+                self.check_flags(f"--keep-{state} {value}", changes)
 
-    def test_an_age_alone_resets_the_count_with_a_warning(self):
-        for state in STATES:
-            age, count = f"{state}_ms", f"{state}_count"
-            self.check_flags(f"--keep-{state} 60d", {age: 60 * DAY, count: 0}, [f"--keep-{state} 60d,{QUEUE[count]}"])
-            self.check_flags(f"--keep-{state} 1d", {age: DAY}, **{count: 0})
+    def test_a_backoff_flag_changes_only_its_part(self):
+        self.check_flags("--backoff quadratic", {"backoff": "quadratic"})
+        self.check_flags("--backoff-base 9s", {"backoff_base_ms": 9000})
+        self.check_flags("--backoff-cap 0", {"backoff_cap_ms": 0})
 
-    def test_a_whole_retention_replaces_the_old_one_without_a_warning(self):
-        for state in STATES:
-            self.check_flags(f"--keep-{state} 1d,100", {f"{state}_ms": DAY, f"{state}_count": 100})
-            self.check_flags(f"--keep-{state} default", {f"{state}_ms": 0, f"{state}_count": 0})
-
-    def test_a_part_of_a_backoff_resets_the_others_with_a_warning(self):
-        defaults = {"backoff": "quadratic", "backoff_base_ms": 0, "backoff_cap_ms": 0}
-        kind, base, cap = "--backoff exponential", "--backoff-base 1500ms", "--backoff-cap 1h"
-        self.check_flags("--backoff fixed", defaults | {"backoff": "fixed"}, [base, cap])
-        self.check_flags("--backoff-base 9s", defaults | {"backoff_base_ms": 9000}, [kind, cap])
-        self.check_flags("--backoff-cap 9s", defaults | {"backoff_cap_ms": 9000}, ["--backoff fixed", base], backoff="fixed")
-        self.check_flags("--backoff fixed", {"backoff": "fixed"}, **defaults)
+    def test_simultaneous_changes_of_different_settings_all_succeed(self):
+        changes = {"backoff": "fixed", "backoff_base_ms": 9000, "backoff_cap_ms": 9000, "discarded_ms": DAY, "discarded_count": 5}
+        flags = "--backoff fixed", "--backoff-base 9s", "--backoff-cap 9s", "--keep-discarded 1d", "--keep-discarded 5"
+        rules = "--dead-letter-after 2", "--dead-letter-queue other"
+        for _ in range(5):
+            by_cli, by_http = self.new_queue(), self.new_queue()
+            with ThreadPoolExecutor(7) as pool:
+                list(pool.map(self.kathikon, [f"queues set {by_cli} {flag}" for flag in flags + rules]))
+                list(pool.map(self.node.call, ["PATCH"] * 5, [f"/v1/queues/{by_http}"] * 5, [{key: changes[key]} for key in changes]))
+            self.assertEqual(self.settings(by_cli), QUEUE | changes | {"dead_letter_after": 2, "dead_letter_queue": "other"})
+            self.assertEqual(self.settings(by_http), QUEUE | changes)
 
     def test_zero_restores_a_default_duration_and_other_numbers_need_a_unit(self):
         for zero in "0", "0s":
@@ -111,9 +94,9 @@ class QueueTest(UpdateTest):
         for flags in "--lease 30", "--lease 25h", "--backoff-base 30", "--backoff-cap 30":
             self.assertIn("is not a duration", self.kathikon(f"queues set unused {flags}", code=2).stderr)
 
-    def test_a_rejected_command_reports_no_reset(self):
+    def test_a_rejected_command_changes_nothing(self):
         queue = self.new_queue()
-        self.assertNotIn("was reset", self.kathikon(f"queues set {queue} --backoff fixed --lease 1ms", code=1).stderr)
+        self.kathikon(f"queues set {queue} --backoff fixed --lease 1ms", code=1)
         self.assertEqual(self.settings(queue), QUEUE)
 
     def test_http_and_declarations_change_only_the_given_setting(self):
@@ -147,39 +130,80 @@ class ScheduleTest(UpdateTest):
         words = " ".join(f"--{flag} {value or ''}" for flag, value in flags.items())
         return self.kathikon(f"cron set {name} '{cron}' --task report {words}", **more)
 
-    def reset_flags(self, before, after, **more):
-        """Replaces a schedule, and returns the flags that the warning names."""
+    def new_schedule(self, flags):
         name = next(names)
-        self.assertEqual(self.cron_set(name, before).stderr, "")
-        run = self.cron_set(name, after, "0 4 29 2 *", **more)
-        self.assertEqual(run.stdout, f"{name}: set\n")
-        self.assertEqual(self.cron_set(name, after, "0 4 29 2 *", **more).stderr, "")
-        return re.findall(r"--([a-z-]+)", run.stderr)
+        self.cron_set(name, flags)
+        return name
+
+    def settings(self, name):
+        record = self.node.call("GET", f"/v1/schedules/{name}")
+        return {key: record[key] for key in ("cron", "zone", "missed", "skip_overlap", "job")}
+
+    def check_change(self, before, words, after, cron="0 3 29 2 *"):
+        """Checks that a change gives the same schedule as creating it with the flags `after`."""
+        with self.subTest(words):
+            changed, created = self.new_schedule(before), next(names)
+            self.assertEqual(self.kathikon(f"cron set {changed} {words}").stderr, "")
+            self.cron_set(created, after, cron)
+            self.assertEqual(self.settings(changed), self.settings(created))
 
     def test_the_test_covers_every_flag(self):
         flags = re.findall(r"^  --([a-z-]+)", self.kathikon("cron set --help").stdout.split("\nflags:\n")[1].split("\n\n")[0], re.M)
-        self.assertCountEqual(flags, [*SCHEDULE_FLAGS, "worker", "group-ordered"])
+        self.assertCountEqual(flags, [*SCHEDULE_FLAGS, "worker", "group-ordered", "args-file", "unset", "reset"])
 
-    def test_the_warning_names_exactly_the_omitted_flags(self):
-        self.assertEqual(self.reset_flags(SCHEDULE_FLAGS, {}), list(SCHEDULE_FLAGS))
-        self.assertEqual(self.reset_flags({"group": "g", "group-ordered": None}, {"group": "g"}), ["group-ordered"])
-        for flag in SCHEDULE_FLAGS:
-            with self.subTest(flag):
-                omitted = [flag, *NEEDED_BY.get(flag, [])]
-                self.assertEqual(self.reset_flags(SCHEDULE_FLAGS, {key: SCHEDULE_FLAGS[key] for key in SCHEDULE_FLAGS.keys() - omitted}), omitted)
-
-    def test_there_is_no_warning_if_no_setting_is_lost(self):
-        defaults = {"queue": "default", "priority": "0", "zone": "UTC", "missed": "once", "overlap": "allow"}
+    def test_a_command_changes_only_what_it_names(self):
+        self.check_change(SCHEDULE_FLAGS, "'0 4 29 2 *'", SCHEDULE_FLAGS, "0 4 29 2 *")
+        self.check_change({"args": "x" * 5000}, "--task report --priority 2", {"args": "x" * 5000, "priority": "2"})
+        others = {"args": "[2]", "queue": "other", "priority": "0", "max-attempts": "4", "lease": "50s", "tag": "a --tag b", "meta": "''",
+                  "unique": "other", "unique-until": "start", "group": "other", "group-limit": "3", "group-rate": "1/1s", "expires-in": "2d",
+                  "zone": "Europe/Rome", "missed": "once", "overlap": "allow"}
+        for flag, value in others.items():
+            self.check_change(SCHEDULE_FLAGS, f"--{flag} {value}", SCHEDULE_FLAGS | {flag: value})
         limited, ordered = {"group": "g", "group-limit": "2"}, {"group": "g", "group-ordered": None}
-        for before, after in ((SCHEDULE_FLAGS, SCHEDULE_FLAGS | defaults), (defaults, {}), ({}, SCHEDULE_FLAGS), (limited, ordered),
-                              (ordered, limited), ({"unique": "key", "unique-until": "done"}, {"unique": "key"})):
-            with self.subTest(before=before, after=after):
-                self.assertEqual(self.reset_flags(before, after), [])
+        self.check_change(limited, "--group-ordered", ordered)
+        self.check_change(ordered, "--group-limit 2", limited)
+        self.check_change({"unique": "key"}, "--replace", {"unique": "key", "replace": None})
 
-    def test_a_rejected_command_reports_no_reset(self):
-        name = next(names)
-        self.cron_set(name, SCHEDULE_FLAGS)
-        self.assertNotIn("reset", self.cron_set(name, {}, "0 0 30 2 *", code=1).stderr)
+    def test_each_setting_can_return_to_its_default(self):
+        for flag in SCHEDULE_FLAGS:
+            unset = {flag, *NEEDED_BY.get(flag, [])}
+            self.check_change(SCHEDULE_FLAGS, f"--unset {flag}", {key: SCHEDULE_FLAGS[key] for key in SCHEDULE_FLAGS.keys() - unset})
+        self.check_change({"group": "g", "group-ordered": None, "tag": "a"}, "--unset group-ordered,tag", {"group": "g"})
+        self.check_change(SCHEDULE_FLAGS, "--reset --priority 2", {"priority": "2"})
+
+    def test_an_incomplete_command_changes_nothing(self):
+        name = self.new_schedule({"args": "[1]"})
+        before = self.settings(name)
+        for words, message in {"": "at least one setting", "--task other": "--args", "--replace": "--unique", "--group-limit 2": "--group",
+                               "--unset task": "not a setting", "--unset tag --tag a": "together"}.items():
+            self.assertIn(message, self.kathikon(f"cron set {name} {words}", code=2).stderr)
+        self.kathikon(f"cron set {name} '0 0 30 2 *' --reset", code=1)
+        self.assertEqual(self.settings(name), before)
+        for words in "@daily", "--task report":
+            self.assertIn("does not exist", self.kathikon(f"cron set unknown {words}", code=2).stderr)
+
+    def test_another_task_needs_new_arguments(self):
+        for words, args in {"--args [2]": [2], "--args ''": None, "--reset": None}.items():
+            name = self.new_schedule({"args": "[1]"})
+            self.kathikon(f"cron set {name} --task other {words}")
+            job = self.settings(name)["job"]
+            self.assertEqual((job["worker"], job.get("args")), ("other", args))
+
+    def test_simultaneous_changes_of_different_settings_all_succeed(self):
+        flags = {key: SCHEDULE_FLAGS[key] for key in ("args", "queue", "priority", "lease", "tag", "zone", "missed", "overlap")}
+        wanted = self.settings(self.new_schedule(flags))
+        for _ in range(5):
+            name = self.new_schedule({})
+            with ThreadPoolExecutor(len(flags)) as pool:
+                list(pool.map(self.kathikon, [f"cron set {name} --{flag} {value}" for flag, value in flags.items()]))
+            self.assertEqual(self.settings(name), wanted)
+
+    def test_a_change_by_an_administrator_leaves_a_key_in_its_teams_namespace(self):
+        name, token = next(names), self.kathikon("user set team manage:name* enqueue:team*").stdout.strip()
+        self.cron_set(name, {"queue": "team", "unique": "key"}, token=token)
+        self.kathikon(f"cron set {name} @yearly")
+        self.kathikon(f"cron run {name}")
+        self.assertIn("holds the unique key", self.kathikon("enqueue other --queue team2 --unique key", code=1, token=token).stderr)
 
     def test_a_paused_schedule_stays_paused(self):
         name = next(names)
@@ -190,7 +214,9 @@ class ScheduleTest(UpdateTest):
 
     def test_setting_a_schedule_needs_no_permission_to_inspect_its_queue(self):
         token = self.kathikon("user set deployer manage:name* enqueue:reports").stdout.strip()
-        self.assertEqual(self.reset_flags({"queue": "secret", "priority": "1"}, {"queue": "reports"}, token=token), ["priority"])
+        name = self.new_schedule({"queue": "secret", "args": "[1]"})
+        self.kathikon(f"cron set {name} --queue reports", token=token)
+        self.assertEqual(self.settings(name), self.settings(self.new_schedule({"queue": "reports", "args": "[1]"})))
 
     def test_a_user_who_may_not_read_a_schedule_gets_the_error_of_the_change(self):
         token = self.kathikon("user set producer enqueue:*").stdout.strip()
@@ -220,6 +246,21 @@ class ScheduleTest(UpdateTest):
         wanted = {"tags": ["daily", "sales"], "meta": "\x1b[2J", "unique_key": "nightly", "unique_until": "600000ms", "unique_replace": True}
         shown = json.loads(self.kathikon(f"--json cron show {name}").stdout)
         self.assertEqual({key: shown.get(key) for key in wanted}, wanted)
-        self.cron_set(name, {})
+        self.cron_set(name, {"reset": None})
         self.assertEqual(self.show_on_terminal(name)[len(first):],
                          [("priority", "0"), ("max attempts", "set by the queue"), ("lease", "set by the queue")])
+
+
+class HeldClusterTest(UpdateTest):
+    node_settings = {"hold_level": 9}
+
+    def test_changes_keep_the_omitted_settings_at_level_9(self):
+        self.assertEqual(json.loads(self.kathikon("--json cluster status").stdout)["level"], 9)
+        self.node.call("PATCH", "/v1/queues/held", QUEUE)
+        self.kathikon("queues set held --backoff-cap 9s --keep-discarded 5")
+        record = self.node.call("PATCH", "/v1/queues/held", {"cancelled_ms": DAY})
+        self.assertEqual({key: record[key] for key in QUEUE}, QUEUE | {"backoff_cap_ms": 9000, "discarded_count": 5, "cancelled_ms": DAY})
+        self.kathikon("cron set held @daily --task report --zone Asia/Tokyo")
+        self.kathikon("cron set held @yearly")
+        record = self.node.call("GET", "/v1/schedules/held")
+        self.assertEqual((record["cron"], record["zone"]), ("@yearly", "Asia/Tokyo"))

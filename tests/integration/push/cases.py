@@ -18,7 +18,6 @@ from harness import ROOT, Cluster
 from push_rig import HANG_S, Request, Rig, api, reaches, secret, until
 
 TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-HANDLED = {"Kathikon-Handled": "true"}
 
 
 def error_of(job_id: str) -> str:
@@ -59,19 +58,11 @@ def test_a_response_completes_fails_or_discards(rig: Rig) -> None:
     assert job["available_at_ms"] - job["errors"][0]["at_ms"] == 3_600_000
 
 
-def test_each_kind_of_success_that_is_not_json_gets_one_ping(rig: Rig) -> None:
-    rig.work()
-    for status, body, pings in (204, "", 1), (200, "[1]", 1), (200, "OK", 2), (201, "Done", 2), (200, "", 3), (200, "\n", 3), (200, " <p>", 4):
+def test_a_handled_success_needs_no_ping(rig: Rig) -> None:
+    rig.work("--require-handled")
+    for status, body in (204, ""), (200, "[1]"), (201, "Done"), (200, ""), (200, " <p>"):
         reaches(rig.enqueue(status, body, {"Content-Type": "text/html"}), "completed")
-        assert rig.pings == pings, body
-    assert len(rig.seen) == 7
-
-
-def test_a_success_counts_if_the_ping_fails_with_another_status(rig: Rig) -> None:
-    rig.on_ping = lambda request: request.answer(502 if rig.seen else 204)
-    rig.work()
-    reaches(rig.enqueue(200, "OK"), "completed")
-    assert len(rig.seen) == 1 and rig.pings >= 2
+    assert (len(rig.seen), rig.pings) == (5, 1)
 
 
 def test_throttling_snoozes_the_job_and_rests_the_slot(rig: Rig) -> None:
@@ -180,33 +171,31 @@ def test_a_wrong_endpoint_gets_no_job(rig: Rig) -> None:
 def test_a_catch_all_page_that_appears_later_completes_no_job(rig: Rig) -> None:
     rig.work("--concurrency", "4")
     reaches(rig.enqueue(200, "OK"), "completed")
-    rig.on_job = rig.on_ping = lambda request: request.answer(200, "<h1>Back soon")
+    rig.on_job = rig.on_ping = lambda request: request.answer(200, "<h1>Back soon", is_handled=False)
     jobs = [rig.enqueue() for _ in range(10)]
-    rig.logs("a catch-all page")
-    for job in jobs:
-        reaches(job, "available")
+    rig.logs("requeued without counting an attempt: HTTP 200 without the header")
+    assert not any(api(f"jobs/{job}")["state"] == "completed" for job in jobs)
     rig.on_job = lambda request: request.answer(200, "7")
     rig.on_ping = lambda request: request.answer(204)
     assert [reaches(job, "completed")["result"] for job in jobs] == [7] * 10
 
 
-def test_require_handled_lets_no_catch_all_route_complete_a_job(rig: Rig) -> None:
+def test_no_catch_all_route_completes_a_job(rig: Rig) -> None:
     def miss_the_first_delivery(request: Request) -> None:
         is_first = [job["id"] for job in rig.seen].count(request.job["id"]) == 1
-        request.answer(*request.job["args"] if is_first else (200, "7", HANDLED))
+        request.answer(*request.job["args"] if is_first else (200, "7"), is_handled=not is_first)
 
     rig.on_job = miss_the_first_delivery
     jobs = [rig.enqueue(*page) for page in ((200, "{}", {"Content-Type": "application/json"}), (200, "<html>"), (200,), (204,))]
-    rig.work("--require-handled")
+    rig.on_ping = lambda request: request.answer(204, is_handled=False)
+    rig.work()
     rig.logs("the ping got HTTP 204 without the header 'Kathikon-Handled: true'")
     assert not rig.seen
-    rig.on_ping = lambda request: request.answer(204, "", HANDLED)
+    rig.on_ping = lambda request: request.answer(204)
     assert [reaches(job, "completed").get("result") for job in jobs] == [7] * 4
     pings = rig.pings
-    reaches(rig.enqueue(200, "OK", HANDLED), "completed")
     assert error_of(rig.enqueue(200, "no", {"Kathikon-Discard": "true"})) == "HTTP 200: no"
     assert rig.pings == pings
-    assert error_of(rig.enqueue(500, "", HANDLED)) == "HTTP 500"
 
 
 def test_an_outage_and_a_wrong_secret_cost_no_attempts(rig: Rig) -> None:
@@ -346,7 +335,8 @@ def test_a_dns_change_costs_no_attempt_and_loses_no_job(rig: Rig) -> None:
         """Moves the endpoint when the first two deliveries arrive. One old server answers 404, and the other has a catch-all page."""
         current = f"127.0.0.{min(2 + len(rig.seen), 4)}"
         rig.resolve(current)
-        request.answer({"127.0.0.2": 404, "127.0.0.3": 200, current: 204}[request.address()])
+        status = {"127.0.0.2": 404, "127.0.0.3": 200, current: 204}[request.address()]
+        request.answer(status, is_handled=status == 204)
 
     rig.on_job = rig.on_ping = answer
     rig.work_by_name("127.0.0.2")

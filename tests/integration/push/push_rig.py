@@ -75,7 +75,8 @@ class Request(BaseHTTPRequestHandler):
             rig.seen.append({**self.job, "headers": self.headers, "path": self.path, "peer": self.client_address})
             rig.on_job(self)
 
-    def answer(self, status: int = 200, body: str = "", headers: dict[str, str] | None = None) -> None:
+    def answer(self, status: int = 200, body: str = "", headers: dict[str, str] | None = None, is_handled: bool = True) -> None:
+        headers = {"Kathikon-Handled": "true", **(headers or {})} if is_handled else headers
         self.send_response_only(status)
         for name, value in {"Content-Length": str(len(body)), **(headers or {})}.items():
             self.send_header(name, value)

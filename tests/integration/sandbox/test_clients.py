@@ -18,6 +18,7 @@ class Endpoint(BaseHTTPRequestHandler):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.deliveries += "id" in body
         self.send_response_only(204)
+        self.send_header("Kathikon-Handled", "true")
         self.end_headers()
 
 

@@ -33,7 +33,7 @@ defmodule Kathikon.Jobs do
   @spec find(keyword()) :: {:ok, Job.t() | nil} | Kathikon.error()
   def find(opts) do
     client = Options.client!(opts, [:unique, :queue])
-    query = [key: Options.text!(opts[:unique], :unique), queue: "#{opts[:queue]}"]
+    query = [key: Options.text!(opts[:unique], :unique)] ++ Enum.map(Keyword.take(opts, [:queue]), &condition/1)
     response = Kathikon.request("GET", "/v1/unique", nil, client: client, query: query)
     with {:ok, %{"job" => job}} <- response, do: {:ok, job && Job.from_response(job)}
   end
@@ -85,12 +85,10 @@ defmodule Kathikon.Jobs do
       &(match?([_ | _], &1) and Enum.uniq(&1) -- @states == [])
     )
 
-    # The worker :"" selects every task, but the API rejects an empty value together with `states`.
-    where = for {name, value} <- Enum.map(filters, &condition/1), value != "", into: %{}, do: {name, value}
-    {where, Enum.filter(@states, &(&1 in states))}
+    {Map.new(filters, &condition/1), Enum.filter(@states, &(&1 in states))}
   end
 
-  defp condition({:worker, worker}) when is_atom(worker) and worker != nil, do: {:task, Job.name(worker)}
+  defp condition({:worker, worker}) when is_atom(worker) and worker not in [nil, :""], do: {:task, Job.name(worker)}
   defp condition({:worker, name}), do: {:task, Options.text!(name, :worker)}
   defp condition({name, value}), do: {name, Options.text!(value, name)}
 
@@ -101,7 +99,9 @@ defmodule Kathikon.Jobs do
       do: raise(ArgumentError, "#{action}_all needs a filter, such as :queue")
 
     {where, states} = conditions(opts, default_states)
-    post = &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client)
+    # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
+    query = &if(action == :delete and is_map_key(&1, :where), do: [run_ms: 0], else: [])
+    post = &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client, query: query.(&1))
     selections = if is_map_key(fields, :dry), do: Enum.map(states, &%{state: &1}), else: [%{states: states}]
     send_each(Enum.map(selections, &Map.put(fields, :where, Map.merge(where, &1))), post, @nothing)
   end

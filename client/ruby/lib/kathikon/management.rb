@@ -39,7 +39,10 @@ module Kathikon
     end
 
     # Returns the full record of the job that holds a unique key, or nil. `queue` limits the search.
-    def find(unique:, queue: nil) = request("GET", "/v1/unique", query: { key: unique.to_s, queue: queue.to_s })["job"]
+    def find(unique:, queue: (any_queue = true))
+      raise ArgumentError, "queue: expected a non-empty String, not #{queue.inspect}" if queue.to_s.empty?
+      request("GET", "/v1/unique", query: { key: unique.to_s, queue: any_queue ? "" : queue.to_s })["job"]
+    end
 
     # Returns a queue's "counts" by state, "paused" and settings. An unused queue has zero counts and no settings.
     def queue(name)

@@ -101,6 +101,7 @@ module Kathikon
       end
     end
 
-    def post(action, body) = request("POST", "/v1/jobs/#{action}", body)
+    # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
+    def post(action, body) = request("POST", "/v1/jobs/#{action}", body, query: action == :delete && body[:where] ? { run_ms: 0 } : {})
   end
 end

@@ -58,6 +58,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def respond(self, status: int, body: str = "") -> None:
         self.send_response(status)
+        self.send_header("Kathikon-Handled", "true")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body.encode())

@@ -52,7 +52,7 @@ serve() {
 
 # Starts a worker for $url, which signs with both secrets.
 start_worker() {
-  kathikon work --url "$url/jobs" --secret-file both --require-handled --concurrency 8 2>>worker.log &
+  kathikon work --url "$url/jobs" --secret-file both --concurrency 8 2>>worker.log &
   worker=$!
 }
 

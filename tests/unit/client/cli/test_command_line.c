@@ -273,9 +273,9 @@ TEST(the_configuration_accepts_the_syntax_of_a_node)
 TEST(the_last_nodes_and_the_first_token_file_apply)
 {
     struct cli cli = {.argc = 0};
-    assert_true(configure(&cli, "nodes = a\nnodes = b ; c\ntoken_file = /a ;b\ntoken_file = /c"));
+    assert_true(configure(&cli, "nodes = a\nnodes = b ; c\ntoken_file = /a;b\ntoken_file = /c"));
     assert_string_equal(cli.nodes, "b ; c");
-    assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/a ;b");
+    assert_string_equal(getenv("KATHIKON_TOKEN_FILE"), "/a;b");
     (void)unsetenv("KATHIKON_TOKEN_FILE");
 }
 
@@ -434,7 +434,7 @@ TEST(a_flag_that_means_nothing_beside_the_others_is_refused)
         {&command_batch_open, {"--priority", "5"}},
         {&command_batch_open, {"--max-attempts", "5"}},
         {&command_batch_open, {"--when", "ended"}},
-        {&command_cron_set, {"n", "@daily", "--worker", "w", "--unique-until", "done"}},
+        {&command_cron_set, {"n", "--tag", "a", "--unset", "tag"}},
         {&command_chaos, {"--transfer", "--hold", "2s"}},
         {&command_chaos, {"--transfer", "--target", "any"}},
     };
