@@ -1,11 +1,17 @@
 # The conformance handlers for the Elixir package, with one module per task.
-limits = %{hang: 1, "doomed-late": 1, "late-limited": 1, limited: String.to_integer(System.fetch_env!("LONG"))}
+limits = %{
+  overdue: 1,
+  hang: 1,
+  "doomed-late": 1,
+  "late-limited": 1,
+  limited: String.to_integer(System.fetch_env!("LONG"))
+}
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
            retry-past retry-far not-json large too-large fill grow grow-many fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
-           step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect
+           step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect overdue
            step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails)a
 
 for name <- names do
@@ -151,6 +157,7 @@ defmodule Handlers do
   def perform(name, _job), do: perform(name)
 
   def perform(name) when name in [:ok, :first, :second, :twin], do: {:ok, "ok"}
+  def perform(:overdue), do: with(false <- Process.flag(:trap_exit, true), do: perform(:slow))
   def perform(:nothing), do: {:ok, nil}
 
   def perform(name) when name in ~w(hook-skips hook-snoozes hook-retries hook-discards hook-fails)a,
