@@ -227,6 +227,16 @@ static struct draft base_of(const struct cli *cli, const struct schedule_row *ol
     return draft;
 }
 
+/* Prints a usage error and returns false if a flag needs a unique key or a group that @job lacks. */
+static bool has_needed_keys(const struct cli *cli, const struct job_fields *job)
+{
+    if (job->unique.key.data == NULL &&
+        !(cli_needs(cli, "unique-until", "unique") && cli_needs(cli, "replace", "unique"))) {
+        return false;
+    }
+    return job->group.key.data != NULL || rule_flags_end(cli, true);
+}
+
 /* Applies the flags to @draft. Prints a usage error and returns false if the result is incomplete. */
 static bool merge(const struct cli *cli, struct draft *draft)
 {
@@ -253,17 +263,7 @@ static bool merge(const struct cli *cli, struct draft *draft)
                                        : "--worker is required: it sets the task name of its jobs");
         return false;
     }
-    const char *const needs[][2] = {{"unique-until", "unique"},
-                                    {"replace", "unique"},
-                                    {"group-limit", "group"},
-                                    {"group-ordered", "group"},
-                                    {"group-rate", "group"}};
-    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++) {
-        const struct slice key =
-            needs[i][1][0] == 'u' ? draft->job.unique.key : draft->job.group.key;
-        if (key.data == NULL && !cli_needs(cli, needs[i][0], needs[i][1])) return false;
-    }
-    return true;
+    return has_needed_keys(cli, &draft->job);
 }
 
 /* ---- Requests ---- */

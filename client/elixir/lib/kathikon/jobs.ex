@@ -99,6 +99,7 @@ defmodule Kathikon.Jobs do
       do: raise(ArgumentError, "#{action}_all needs a filter, such as :queue")
 
     {where, states} = conditions(opts, default_states)
+
     # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
     query = &if(action == :delete and is_map_key(&1, :where), do: [run_ms: 0], else: [])
     post = &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client, query: query.(&1))
