@@ -58,13 +58,6 @@ function read(setting, text) {
   return setting.is_queue ? text.trim() : read_figure(setting.label, text, is_span(setting));
 }
 
-function burst_warning(before, {rate_count, rate_period_ms}) {
-  const is_lower = rate_count * before.rate_period_ms < before.rate_count * rate_period_ms;
-  if (!is_lower || rate_count <= Math.max(1, before.rate_left)) return "";
-  return ` The lower rate refilled the token bucket, so a burst of ${many(rate_count, "job")} can start now. ` +
-    "To limit bursts, divide the count and the period by the same number.";
-}
-
 function change(queue) {
   ask({
     title: `Settings for ${queue.name}`,
@@ -78,7 +71,7 @@ function change(queue) {
       }
       return Object.keys(changes).length > 0 ? send("PATCH", ["queues", queue.name], changes) : queue;
     },
-    said: (saved) => "The settings were saved." + burst_warning(queue, saved),
+    said: () => "The settings were saved.",
   });
 }
 

@@ -73,7 +73,7 @@ class EnqueueTest(BrowserTest):
         self.until_message(f"The copy replaced job {new}")
         self.find(".said button").click()
 
-    def test_a_lower_rate_warns_of_its_burst(self):
+    def test_a_lower_rate_allows_no_burst(self):
         ask(DESK, "PATCH", "queues/lowered", {"rate_count": 3, "rate_period_ms": 86400000})
         for _ in range(3):
             enqueue("lowered")
@@ -83,7 +83,9 @@ class EnqueueTest(BrowserTest):
         self.button("Settings…").click()
         self.fill(rate_count="2")
         self.submit()
-        self.until_message("a burst of 2 jobs")
+        self.until_message("The settings were saved.")
+        queue = ask(DESK, "GET", "queues/lowered")
+        self.assertEqual((queue["rate_count"], queue["rate_left"]), (2, 0))
 
     def test_a_copy_keeps_the_options_and_names_those_that_it_leaves_out(self):
         kept = {"worker": "refund", "priority": 7, "tags": ["a,b", "c"], "meta_base64": "/wA=", "group": "ada", "group_ordered": True, "max_attempts": 1}
