@@ -2,6 +2,7 @@
 import {ResultDropped, ResultsGone} from "./errors.js";
 import {checkNames} from "./options.js";
 import {droppedCause} from "./outcome.js";
+import {rows} from "./selection.js";
 import {payload} from "./typed.js";
 
 const pageJobs = 1000; // a node returns fewer jobs per page if the results are large
@@ -52,18 +53,16 @@ function missingOf({kind, gone}) {
 
 const pageOf = ({jobs, ...page}) => ({...page, outcomes: jobs.map(outcomeOf), missing: missingOf(page)});
 
-// Returns a function that fetches pages of a job's upstream results.
-export function before(transport, id, signal) {
-  return async (cursor) => {
-    const query = {limit: pageJobs, ...(cursor === null ? {} : {cursor})};
-    return pageOf(await transport.call("GET", `/v1/jobs/${encodeURIComponent(id)}/before`, undefined, {query, signal}));
-  };
+// Fetches a page of a job's upstream results.
+export async function before(transport, id, cursor, signal) {
+  const query = {limit: pageJobs, ...(cursor === null ? {} : {cursor})};
+  return pageOf(await transport.call("GET", `/v1/jobs/${encodeURIComponent(id)}/before`, undefined, {query, signal}));
 }
 
 // Returns a function that fetches pages of a batch's jobs. The function's cursor holds both the node's cursor and the
 // number of jobs not returned yet.
-export function members(transport, id, signal) {
-  const get = (path, query) => transport.call("GET", path, undefined, {query, signal});
+export function members(client, id, signal) {
+  const get = (path, query) => client.request("GET", path, undefined, query, {signal});
   return async (cursor) => {
     const batch = cursor ? undefined : await get(`/v1/batches/${id}`);
     const {at, left} = cursor || {at: {}, left: batch.members};
@@ -71,17 +70,13 @@ export function members(transport, id, signal) {
     const more = left - page.jobs.length;
     const found = {kind: "batch", batch, jobs: page.jobs};
     if (page.cursor !== null) return pageOf({...found, gone: 0, cursor: {at: {cursor: page.cursor}, left: more}});
-    return pageOf({...found, gone: Math.max(0, more > 0 ? more - (await batchesIn(get, id)) : 0), cursor: null});
+    return pageOf({...found, gone: Math.max(0, more > 0 ? more - (await batchesIn(client, id, signal)) : 0), cursor: null});
   };
 }
 
 // Counts the nested batches, which are members of the batch but are not listed as jobs.
-async function batchesIn(get, id) {
+async function batchesIn(client, id, signal) {
   let count = 0;
-  for (let at = {}; ; ) {
-    const {batches, cursor} = await get("/v1/batches", {limit: pageJobs, ...at});
-    count += batches.filter(({outer}) => outer === id).length;
-    if (cursor === null) return count;
-    at = {cursor};
-  }
+  for await (const {outer} of rows(client, "/v1/batches", {}, {signal})) if (outer === id) count += 1;
+  return count;
 }

@@ -96,7 +96,7 @@ test("a loop that catches an interrupted step's error starts no further step", a
 test("a hook's next call cannot start a step that is still running", async (t) => {
   const {lease, job} = await attemptOf(t);
   await job.step("charge", async () => {
-    lease.restart();
+    lease.checkpoint.forgetFinishedNames();
     await assert.rejects(job.step("charge", assert.fail), /already used/);
   });
 });
@@ -105,13 +105,14 @@ test("a stop leaves unsaved only the steps whose own work it could reach", async
   const {lease, job} = await attemptOf(t, () => [200, {jobs: [], cursor: null}]);
   const {signal} = job;
   signal.throwIfAborted();
+  const derived = AbortSignal.any && AbortSignal.any([AbortSignal.any([signal])]);
   const uses = {
     deaf: () => undefined,
     upstream: () => job.before(),
     property: () => job.signal,
     listener: () => setImmediate(null, {signal}),
     poll: () => signal.aborted,
-    ...(AbortSignal.any && {derived: () => AbortSignal.any([signal])}),
+    ...(AbortSignal.any && {derived: () => AbortSignal.any([signal]), derivedEarlier: () => setImmediate(null, {signal: derived})}),
     nested: () => job.step("inner", () => signal.throwIfAborted()),
   };
   let begun = 0, go;
@@ -136,6 +137,28 @@ test("a stop decides the outcome only if it has reached the handler before the h
   assert.equal(await verbOf((job, stop) => job.signal && stop()), "release");
   assert.equal(await verbOf((job, stop) => stop() || job.step("late", assert.fail).catch(String)), "release");
   assert.equal(await verbOf((job) => job.signal.aborted, (stop) => ({transaction: (job, next) => next().then(stop)})), "complete");
+});
+
+test("a step that ignores the signal is saved, even if its own timer causes the stop", async (t) => {
+  const {lease, job} = await attemptOf(t);
+  job.signal.throwIfAborted();
+  await job.step("charge", () => lease.stop("uncaught exception") && "paid");
+  assert.deepEqual(await job.loadCheckpoint(), {charge: "paid"});
+});
+
+test("a stray exception fails a handler that sees its stop, but not one that used its signal only earlier", async (t) => {
+  const verbOf = async (handler) => {
+    const {lease, job} = await attemptOf(t);
+    const stray = () => void Object.assign(lease, {uncaught: new Error("stray")}).stop("uncaught exception");
+    return (await new Worker()._attempt({handler: () => handler(job.signal, stray)}, {}, job)).outcome[0];
+  };
+  const swallows = (signal, stray) => Promise.allSettled([setImmediate(null, {signal}), stray()]).then(() => "half");
+  assert.equal(await verbOf((signal, stray) => signal.aborted || setImmediate(null, {signal}).then(stray)), "complete");
+  assert.equal(await verbOf((signal, stray) => stray() || signal.aborted), "fail");
+  assert.equal(await verbOf(swallows), "fail");
+  if (!AbortSignal.any) return; // Node.js 18
+  assert.equal(await verbOf((signal, stray) => swallows(AbortSignal.any([signal]), stray)), "fail");
+  assert.equal(await verbOf((signal, stray) => [AbortSignal.any([signal]), stray()][0].aborted), "fail");
 });
 
 test("a hook that omits return neither repeats a successful job nor hides a failure", async (t) => {
@@ -172,6 +195,18 @@ test("steps see a save that waits for the commit, and an external step neither c
     assert.equal(await job.step("old", () => 3, {external: true}), 3);
   });
   assert.deepEqual(requests.map(({body}) => body.checkpoint).filter(Boolean), [{old: 3}, {page: 2, old: 3}]);
+});
+
+test("after a transaction, the checkpoint has only what was committed", async (t) => {
+  for (const [error, expected] of [[null, {page: 2, row: 3}], [new Error("deadlock"), {page: 1}]]) {
+    const {lease, job} = await attemptOf(t, () => [200, {checkpoint: {page: 1}}]);
+    await lease.transact((next) => next(), async () => {
+      await job.saveCheckpoint({page: 2});
+      await job.step("row", () => 3);
+      if (error) throw error;
+    }).catch(String);
+    assert.deepEqual(await job.loadCheckpoint(), expected);
+  }
 });
 
 test("middleware can copy a running job or replace its signal", () => {
