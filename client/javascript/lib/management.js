@@ -6,7 +6,7 @@ import {Selection, allStates, nonempty, rows} from "./selection.js";
 
 const pathOf = (kind, name, verb = "") => `/v1/${kind}/${encodeURIComponent(nonempty("name", name))}${verb}`;
 
-function ignoreNotFound(error) {
+export function ignoreNotFound(error) {
   if (!(error instanceof NotFound)) throw error;
 }
 

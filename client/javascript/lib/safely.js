@@ -1,11 +1,11 @@
-// Calls an application's callback and returns its value. Passes an exception or a later rejection to `onError`.
+// Calls a callback and returns its value. Passes an exception or a later rejection to `onError`, whose value
+// replaces that of a callback that throws.
 export function safely(callback, onError) {
   try {
     const value = callback();
     if (value && typeof value.then === "function") value.then(undefined, onError);
     return value;
   } catch (error) {
-    onError(error);
-    return undefined;
+    return onError(error);
   }
 }

@@ -1,13 +1,14 @@
 // Access tokens: reads and validates the token, which is sent only in the Authorization header.
 import fs from "node:fs";
+import {Invalid} from "./errors.js";
 import {cleanSetting, variable} from "./text.js";
 import {addressOf} from "./typed.js";
 
 const tokenPattern = /^kth[!-~]{1,509}$/;
 
 // Returns {Authorization}, or {} without an access token. A token file is read on every call, so the token can be
-// rotated at run time. While the file is invalid, the last valid token is used.
-export function authorization(secret = {}) {
+// rotated at run time. While the file is invalid, the last valid token is used. Throws Invalid if there is none.
+export function authHeader({secret = {}}) {
   const {token, file, where = "token"} = secret;
   let text = token;
   try {
@@ -23,7 +24,7 @@ export function authorization(secret = {}) {
     if (!tokenPattern.test(text)) throw new Error(`${file || where} does not contain a valid access token`);
     secret.good = {Authorization: `Bearer ${text}`};
   } catch (error) {
-    if (!secret.good) throw error;
+    if (!secret.good) throw new Invalid(error.message, {field: "token"});
   }
   return secret.good;
 }

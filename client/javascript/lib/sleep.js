@@ -1,28 +1,20 @@
+// Settles like the promise, or rejects earlier when the signal is aborted.
+export function unlessAborted(promise, signal) {
+  if (!signal) return promise;
+  return new Promise((resolve, reject) => {
+    const onAbort = () => reject(signal.reason);
+    if (signal.aborted) onAbort();
+    else signal.addEventListener("abort", onAbort, {once: true});
+    promise.finally(() => signal.removeEventListener("abort", onAbort)).then(resolve, reject);
+  });
+}
+
 // Resolves after `ms`, or earlier with the value of the promise `sooner`. Rejects when the signal is aborted.
 export function sleep(ms, signal, sooner) {
-  return new Promise((resolve, reject) => {
-    if (signal && signal.aborted) {
-      reject(signal.reason);
-      return;
-    }
-    const done = () => {
-      clearTimeout(timer);
-      if (signal) signal.removeEventListener("abort", stopped);
-    };
-    const stopped = () => {
-      done();
-      reject(signal.reason);
-    };
-    const timer = setTimeout(() => {
-      done();
-      resolve();
-    }, ms);
-    if (signal) signal.addEventListener("abort", stopped);
-    if (sooner) {
-      sooner.then((found) => {
-        done();
-        resolve(found);
-      });
-    }
+  let timer;
+  const slept = new Promise((resolve) => {
+    timer = setTimeout(resolve, ms);
+    sooner?.then(resolve);
   });
+  return unlessAborted(slept, signal).finally(() => clearTimeout(timer));
 }

@@ -1,17 +1,12 @@
 // Inspects processes, and kills those that a handler has started.
 import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
+import {safely} from "./safely.js";
 
 const roundsMax = 100; // how many times to look for processes that started during the previous search
 
 // Returns the result of `action`, or `otherwise` if the process has exited, belongs to another user, or is not in /proc.
-function attempt(action, otherwise) {
-  try {
-    return action();
-  } catch {
-    return otherwise;
-  }
-}
+const attempt = (action, otherwise) => safely(action, () => otherwise);
 
 const read = (task, name) => attempt(() => readFileSync(`/proc/${task}/${name}`, "latin1"), "");
 const tasksOf = (pid) => attempt(() => readdirSync(`/proc/${pid}/task`), []).map((thread) => `${pid}/task/${thread}`);
