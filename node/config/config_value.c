@@ -309,7 +309,8 @@ static enum kth_status path_set(const struct config_key *key, const char *text, 
 {
     size_t size = strlen(text);
     const char *why = NULL;
-    if (size > 0 && (is_quote(text[0]) || is_quote(text[size - 1]))) {
+    bool is_pair = size > 1 && text[0] == text[size - 1];
+    if (size > 0 && !is_pair && (is_quote(text[0]) || is_quote(text[size - 1]))) {
         why = "a quote is unmatched: add or remove a quote";
     }
     if (strchr(text, '\r') != NULL) why = "it has a bare carriage return: use LF line endings";
