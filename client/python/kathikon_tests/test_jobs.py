@@ -81,14 +81,25 @@ class JobTest(unittest.TestCase):
         self.assertEqual([load(email, "__main__"), load(email), load(sms)], [(1, ["email"]), (1, ["email"]), (2, ["sms"])])
         self.assertEqual(load(f'@task("send", queue="sms")\n{email}'), (1, ["sms", "email"]))
         for source in email + sms, email + email, f'@task("send", queue="sms", time_limit=1)\n{email}':
-            self.assertRaisesRegex(ValueError, "two different handlers", load, source)
+            load(source)  # a producer needs no handler
+            self.assertRaisesRegex(ValueError, "task send has two different handlers", self.start_worker)
+        load(sms)
+        self.start_worker()
+
+    def start_worker(self):
+        with mock.patch("kathikon.worker.Engine"), kathikon.Worker():
+            pass
 
     def test_a_factory_can_run_again_but_cannot_give_each_queue_its_own_handler(self):
         def define(queue, application):
             return kathikon.task("send", queue=queue)(lambda: application)
 
         self.assertEqual([define("email", number)() for number in (1, 2)], [1, 2])
-        self.assertRaisesRegex(ValueError, "two different handlers", define, "sms", 3)
+        for number in 3, 4:  # as in a test suite that gives each test a queue and a worker
+            self.start_worker()
+            self.assertEqual(define(f"test{number}", number)._queues, [f"test{number}"])
+        self.assertEqual([define("sms", number)() for number in (5, 6)], [5, 6])
+        self.assertRaisesRegex(ValueError, "two different handlers", self.start_worker)
 
     def test_each_job_has_an_id_of_its_own_before_it_is_sent(self):
         job = self.task.job("ada")
