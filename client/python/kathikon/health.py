@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from .errors import Invalid
-from .logs import log
+from .logs import warn_once
 
 INTERVAL = 2.0  # seconds between touches
 
@@ -19,7 +19,6 @@ class HealthFile:
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
         self._path = Path(path).absolute()  # a handler may change the working directory
-        self._has_warned = False
         try:
             if self._path.exists() and not self._path.is_file():
                 raise Invalid(f"cannot use {self._path} as the health file: it is not a regular file", field="health_file")
@@ -44,6 +43,4 @@ class HealthFile:
         try:
             self._path.touch()
         except OSError as error:
-            if not self._has_warned:
-                log.warning("cannot touch the health file: %s", error)
-            self._has_warned = True
+            warn_once(f"cannot touch the health file: {error}")

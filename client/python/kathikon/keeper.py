@@ -41,7 +41,7 @@ class Forwarded(Secret):
         super().__init__()
 
     def follow(self, worker: dict[str, Any]) -> None:
-        self.latest, self._file = worker["headers"], worker.get("token_file")
+        self.latest, self.file = worker["headers"], worker.get("token_file")
 
     def headers(self) -> dict[str, str]:
         try:

@@ -16,7 +16,7 @@ class Secret:
 
     def __init__(self, token: str | None = None, file: str | None = None, environment: Mapping[str, str] | None = None) -> None:
         variables = environment or {}
-        self._token, self._file = trim("token", token) if token else None, None if token else file
+        self._token, self.file = trim("token", token) if token else None, None if token else file
         self._where = "token"
         if not token and not file:
             named = variable("KATHIKON_TOKEN", variables) or ""
@@ -24,15 +24,15 @@ class Secret:
             # The worker's access token is then in KATHIKON_USER_TOKEN, which is read last so that a command can set its
             # own access token.
             self._token = None if re.fullmatch(r"\d*", named) else named
-            self._file = None if self._token else variable("KATHIKON_TOKEN_FILE", variables)
+            self.file = None if self._token else variable("KATHIKON_TOKEN_FILE", variables)
             self._where = "KATHIKON_TOKEN"
-            if not self._token and not self._file:
+            if not self._token and not self.file:
                 self._token, self._where = variable("KATHIKON_USER_TOKEN", variables), "KATHIKON_USER_TOKEN"
         self.headers()  # report an invalid token right away
 
     def headers(self) -> dict[str, str]:
-        if self._file:
-            token, where = trim(self._file, self._read(self._file)), self._file
+        if self.file:
+            token, where = trim(self.file, self._read(self.file)), self.file
         elif self._token is not None:
             token, where = self._token, self._where
         else:
@@ -51,10 +51,6 @@ class Secret:
         except Invalid:
             return False
 
-    def path(self) -> str | None:
-        """Return the path of the token file, if there is one."""
-        return self._file
-
     def _read(self, file: str) -> str:
         if re.match(r"kthn?_", file):  # a "file not found" error would reveal the token
             raise Invalid("expected the path of a token file, not the access token itself", field="token_file")
@@ -71,7 +67,7 @@ class LastGood(Secret):
     """A Secret for long-running workers. It keeps using the last valid token while the token file is invalid."""
 
     def __init__(self, secret: Secret) -> None:
-        self._secret, self._file = secret, secret.path()
+        self._secret, self.file = secret, secret.file
         self._good = secret.headers()
 
     def headers(self) -> dict[str, str]:

@@ -15,7 +15,7 @@ from .errors import Invalid, OutcomeUnknown
 from .job import NewJob, OptionArguments
 from .process_local import ProcessLocal
 from .routing import task_clients
-from .transport import to_json
+from .transport import in_chunks, to_json
 from .validation import find_problem
 
 FILE_JOBS = 1000  # the relay's limits for one file
@@ -88,11 +88,11 @@ class Spool:
         disk = os.statvfs(self.folder)
         if disk.f_bavail < disk.f_blocks // FREE_SHARE or disk.f_favail < disk.f_files // FREE_SHARE:
             raise OSError(f"the file system of {self.folder} has less than 10% free")
-        rejections: list[Invalid] = []
-        texts = list(_files(jobs, rejections))
+        checked, suffix = [(job, find_problem(job.body())) for job in jobs], _trace_suffix()
+        lines = [(job, line(job, suffix)) for job, problem in checked if not problem]
         is_visible = False
         try:
-            for text in texts:
+            for _, text in in_chunks(lines, FILE_JOBS, FILE_BYTES):
                 self._publish(next(names), text)
                 is_visible = True
                 self._sync_directory()
@@ -102,8 +102,9 @@ class Spool:
             which = f"job {jobs[0].id}" if len(jobs) == 1 else f"{len(jobs)} jobs, starting with {jobs[0].id},"
             raise MaybeSpooled(f"{which} may or may not be in the spool {self.folder}: {error}; it is safe to resend with the same id",
                                "unknown") from error
-        if rejections:  # the cluster also stores the valid jobs of a request
-            raise rejections[0]
+        for job, problem in checked:  # only now, because the cluster also stores the valid jobs of a request
+            if problem:
+                raise Invalid(f"job {job.id} ({job.worker}): {problem}", "invalid", field=problem.partition(":")[0])
 
     def _delivers(self, job: NewJob[Any]) -> bool:
         """Return whether the spool's relay delivers to the cluster of the job's task."""
@@ -130,24 +131,6 @@ class Spool:
             os.fsync(folder)
         finally:
             os.close(folder)
-
-
-def _files(jobs: Sequence[NewJob[Any]], rejections: list[Invalid]) -> Iterator[bytes]:
-    """Yield the content of each file, and append an error to `rejections` for each invalid job."""
-    lines: list[bytes] = []
-    size, suffix = 0, _trace_suffix()
-    for job in jobs:
-        if problem := find_problem(job.body()):
-            rejections.append(Invalid(f"job {job.id} ({job.worker}): {problem}", "invalid", field=problem.partition(":")[0]))
-            continue
-        text = line(job, suffix)
-        if len(lines) == FILE_JOBS or size + len(text) > FILE_BYTES:
-            yield b"".join(lines)
-            lines, size = [], 0
-        lines.append(text)
-        size += len(text)
-    if lines:
-        yield b"".join(lines)
 
 
 def _trace_suffix() -> bytes:

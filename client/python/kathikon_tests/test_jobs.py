@@ -172,7 +172,7 @@ class JobTest(unittest.TestCase):
         client, job = kathikon.Client(), self.task.job("ada")
         for call, message in [
             (lambda: kathikon.task("other", lease="1m"), "^lease: expected seconds"),
-            (lambda: kathikon.task("other", discard_on=["KeyError"]), "^discard_on takes exception classes, not 'KeyError'"),
+            (lambda: kathikon.task("other", discard_on=["KeyError"]), "^discard_on takes a tuple of exception classes, .* not .'KeyError'"),
             (lambda: kathikon.Worker(on_error=7), "^on_error must be"),
             (lambda: kathikon.Client(timeuot=1), "^unknown option 'timeuot'; did you mean 'timeout'"),
             (lambda: client.schedule("a", "@daily", job, zon="UTC"), "did you mean 'zone'"),

@@ -519,7 +519,7 @@ class ClientTest(Case):
         client = Client(f"http://{node.node}", timeout=HANG)
         self.assertEqual(client.enqueue_many(NewJob("w", {"n": n}) for n in range(3)).new, 3)
         sent = [body for _, body in node.requests]
-        self.assertEqual((len(sent), len(set(sent)), sent[0].count(b"\n")), (3, 1, 2))
+        self.assertEqual((len(sent), len(set(sent)), sent[0].count(b"\n")), (3, 1, 3))
 
     def test_a_long_wait_is_asked_for_in_pieces(self):
         node = MadeUpNode((200, {"state": "available"}), (200, {"state": "executing"}), (200, {"state": "completed", "result": 7}))
