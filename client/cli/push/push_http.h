@@ -34,6 +34,9 @@ struct push_http {
 void push_http_post(struct push_http *http, const struct push_request *request,
                     bool (*keep_waiting)(void *data), void *data, struct push_response *response);
 
+/* Returns true if the current request may have reached the server. */
+bool push_http_is_sent(const struct push_http *http);
+
 /* Writes the summary of a @response that the caller treats as a failure. Modifies its body. */
 void push_http_summarize(struct push_http *http, struct push_response *response);
 

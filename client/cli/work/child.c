@@ -267,14 +267,16 @@ bool child_notices_sigterm(const struct child *child)
     static const char key[] = "SigIgn:";
     char line[128];
     unsigned long long ignored = 0;
+    bool is_zombie = false;
     (void)snprintf(line, sizeof line, "/proc/%ld/status", (long)child->pid);
     FILE *status = fopen(line, "re");
     if (status == NULL) return false;
     while (fgets(line, sizeof line, status) != NULL) {
         if (strncmp(line, key, strlen(key)) == 0) ignored = strtoull(line + strlen(key), NULL, 16);
+        if (strstr(line, "State:\tZ") == line) is_zombie = true;
     }
     (void)fclose(status);
-    return (ignored >> (SIGTERM - 1) & 1) == 0;
+    return !is_zombie && (ignored >> (SIGTERM - 1) & 1) == 0;
 }
 
 void child_free(struct child *child)
