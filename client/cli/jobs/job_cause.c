@@ -11,7 +11,8 @@
 #include "rpc/json/group_json.h"
 
 static void fetch(struct kth_client *client, const struct kth_job *job,
-                  void (*show)(const struct cause_row *row, const char *message))
+                  void (*show)(const struct kth_job *job, const struct cause_row *row,
+                               const char *message))
 {
     struct call call;
     if (job->state >= KTH_JOB_COMPLETED) return;
@@ -23,13 +24,13 @@ static void fetch(struct kth_client *client, const struct kth_job *job,
         reader_init(&reader, call.body);
         if (cause_row_next(&reader, &row) && row.cause != CAUSE_NONE) {
             char text[CAUSE_TEXT_SIZE];
-            show(&row, cause_text(&row, text));
+            show(job, &row, cause_text(&row, text));
         }
     }
     call_release(&call);
 }
 
-static void print(const struct cause_row *row, const char *message)
+static void print(const struct kth_job *job, const struct cause_row *row, const char *message)
 {
     char *text = sanitize_copy(message);
     (void)printf("%-14s%s\n", "waiting", text);
@@ -41,7 +42,14 @@ static void print(const struct cause_row *row, const char *message)
     }
     if (row->until_ms != 0) {
         char at[TIME_TEXT_SIZE];
-        (void)printf("%-14s%s\n", "not before", time_text(row->until_ms, at));
+        const char *label = row->cause == CAUSE_LOST_WORKER ? "lease expires" : "not before";
+        (void)printf("%-14s%s\n", label, time_text(row->until_ms, at));
+    }
+    if (row->cause == CAUSE_LOST_WORKER) {
+        char id[KTH_ID_TEXT_SIZE];
+        kth_id_format(&job->session, id);
+        (void)printf("%-14sIf the worker is gone, DELETE /v1/sessions/%s requeues its jobs.\n", "",
+                     id);
     }
 }
 
@@ -50,13 +58,14 @@ void job_cause_print(struct kth_client *client, const struct kth_job *job)
     fetch(client, job, print);
 }
 
-static void put(const struct cause_row *row, const char *message)
+static void put(const struct kth_job *job, const struct cause_row *row, const char *message)
 {
     output_object("waiting");
     output_text("cause", cause_name(row->cause));
     output_text("message", message);
     if (row->until_ms != 0) output_number("until_at_ms", row->until_ms);
     if (!kth_id_is_zero(&row->job)) output_id("job", &row->job);
+    if (row->cause == CAUSE_LOST_WORKER) output_id("session", &job->session);
     output_object_end();
 }
 

@@ -41,3 +41,17 @@ refused 2 "'mailer' is not a session number" workers stop mailer
 code=$(curl -sS -o "$scratch/out" -w '%{http_code}' -X POST "$web/v1/sessions/2a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c/stop")
 [ "$code" = 409 ] || fail "HTTP answers $code: $(cat "$scratch/out")"
 passed 'who is not there cannot be steered'
+
+lost=3a6a2c6c3f7b4f0e9b1d2c3e4f5a6b7c
+job=$("$kathikon" enqueue export --lease 1h) || fail enqueue
+quietly curl -sS --fail-with-body -X PUT --json '{"name":"exporter","ttl_ms":2000}' "$web/v1/sessions/$lost"
+quietly curl -sS --fail-with-body --json '{"queues":["default"],"session":"'$lost'","number":1}' "$web/v1/jobs/claim"
+names_the_request() {
+  "$kathikon" show "$job" | matches "DELETE /v1/sessions/$lost requeues"
+}
+within 20 names_the_request || fail "the job does not report its lost worker: $("$kathikon" show "$job")"
+[ "$("$kathikon" --json show "$job" | jq -r .waiting.session)" = "$lost" ] || fail 'the JSON lacks the session'
+"$kathikon" workers | matches exporter && fail 'the lost worker is still listed'
+quietly curl -sS --fail-with-body -X DELETE "$web/v1/sessions/$lost"
+[ "$("$kathikon" --json show "$job" | jq -r .state)" = available ] || fail 'the job was not requeued'
+passed "a lost worker's job says how to requeue it"
