@@ -410,6 +410,7 @@ static void lost(void)
     must(kth_client_open(&options, &silent, NULL), "client_open");
     struct kth_new_job job = job_in("lost");
     job.max_attempts = 1;
+    job.lease_ms = 2 * options.session_ttl_ms; /* From level 10, the lease outlasts the session. */
     struct kth_id ids[2] = {put(&job)};
     (void)claim_by(silent, "lost");
     job.id = (struct kth_id){{0}};

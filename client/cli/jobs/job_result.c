@@ -2,7 +2,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/output.h"
-#include "rpc/json/dropped_result.h"
+#include "client/lib/core/dropped_result.h"
 #include "rpc/json/json_read.h"
 
 #define CAUSE_MAX 800u

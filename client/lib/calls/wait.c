@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/lib/core/dropped_result.h"
 #include "client/lib/core/lists.h"
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
-#include "rpc/json/dropped_result.h"
 
 #define HEADLINE_BYTES_MAX 400u /* Of a job's error, so that it fits in the client's message. */
 

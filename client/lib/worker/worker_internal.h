@@ -25,9 +25,9 @@
 #include <sys/types.h>
 
 #include "client/lib/core/client.h"
+#include "client/lib/core/dropped_result.h"
 #include "client/lib/worker/open_claims.h"
 #include "raft_fsm/base/limits.h"
-#include "rpc/json/dropped_result.h"
 #include "rpc/net/ring.h"
 
 #define WORKER_CONCURRENCY_MAX 256u

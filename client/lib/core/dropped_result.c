@@ -1,4 +1,4 @@
-#include "rpc/json/dropped_result.h"
+#include "client/lib/core/dropped_result.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  *
  * The marker is an ordinary result, {"kathikon_dropped_result":"CAUSE"}, so the cluster needs no rule
  * for it. The language packages write and recognize the same object. */
-#ifndef KTH_RPC_JSON_DROPPED_RESULT_H
-#define KTH_RPC_JSON_DROPPED_RESULT_H
+#ifndef KTH_CLIENT_LIB_CORE_DROPPED_RESULT_H
+#define KTH_CLIENT_LIB_CORE_DROPPED_RESULT_H
 
 #include <stdbool.h>
 
