@@ -30,7 +30,8 @@ class WatchdogTest < Minitest::Test
   # The worker has said this, and has been held up since then for so long.
   def after(held_up, **words)
     worker = { session: "5", number: 1, every: 20.0, ends: false, groups: [], limits: [], **words }
-    @watchdog.send(:receive, worker.transform_keys(&:to_s))
+    @watchdog.update(worker.transform_keys(&:to_s))
+    @watchdog.send(:receive_unread)
     @watchdog.instance_variable_set(:@awaiting_since, held_up && (Kathikon.now - held_up))
   end
 

@@ -50,8 +50,7 @@ module Kathikon
     def listen
       dead = false
       loop do
-        announce_shutdown
-        interrupt if @attempt.pending_stop && !@kill_at
+        pass_on_stop
         return if @kill_at && Kathikon.now >= @kill_at
         break if @pipe.wait_readable(POLL_INTERVAL)
         return if dead
@@ -69,16 +68,12 @@ module Kathikon
       sleep(EXIT_POLL_INTERVAL) while Kathikon.now < deadline && Watchdog.state(@pid).match?(/\A[^Z]/)
     end
 
-    # Sends one message. The child knows from a readable socket that the worker is stopping.
-    def announce_shutdown
+    # Announces a shutdown with one message, which the child notices as a readable socket. After a stop, makes the
+    # child raise Stopped in the handler, and sets the time at which to kill the child. A child that is not ready
+    # still has the application's signal handlers, so it is killed at once.
+    def pass_on_stop
       @announced ||= @attempt.stopping? && @pipe.send("stopping", 0)
-    rescue SystemCallError
-      nil # the child has exited, but its outcome may still be in the socket
-    end
-
-    # Makes the child raise Stopped in the handler, and sets the time at which to kill the child. A
-    # child that is not ready still has the application's signal handlers, so it is killed at once.
-    def interrupt
+      return if @kill_at || !@attempt.pending_stop
       @kill_at = Kathikon.now + (@ready ? STOP_TIME : 0)
       @stop_reasons.send(@attempt.pending_stop, 0)
       Process.kill(:TERM, @pid) if @ready

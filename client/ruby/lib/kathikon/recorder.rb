@@ -12,8 +12,8 @@ module Kathikon
       attr_reader :options, :state, :error
 
       def initialize(body, options, recorded)
-        super({ "queue" => "default", "max_attempts" => 1, "tags" => [], **JSON.parse(Kathikon.to_json(body)), "attempt" => 1 }, recorded)
         @options, @state, @store = options, "available", Checkpoint::MemoryStore.new
+        super({ "queue" => "default", "max_attempts" => 1, "tags" => [], **JSON.parse(Kathikon.to_json(body)), "attempt" => 1 }, recorded, @store)
       end
 
       # Returns the handler's result. Raises ResultDropped if a worker could not store that result.
@@ -41,13 +41,14 @@ module Kathikon
         Task.find(self)&.discarded(self, e, &:call)
         raise
       ensure
-        @checkpoint = nil # the next attempt may use the same step names
+        @checkpoint = Checkpoint.new(self, @store) # the next attempt may use the same step names
       end
 
       # Returns the job as the HTTP API lists it.
       def row = { "id" => id, "worker" => worker, "state" => state, "result" => @result, "errors" => [error && { "reason" => error }].compact }
 
-      # Returns the job's record, which lists no earlier attempts. Internal to the Active Job adapter.
+      # A recorded job lists no earlier attempts.
+      def errors = []
       def record = {}
 
       private
@@ -61,12 +62,10 @@ module Kathikon
       # Runs the first of two attempts. The second does not see what the handler changed in its arguments.
       def run_unreported
         client.deduplicate
-        @max_attempts, original = [max_attempts, 2].max, Marshal.load(Marshal.dump(args))
+        @max_attempts, original = [max_attempts, 2].max, Kathikon.copy(args)
         run_handler
-        @attempt, @checkpoint, @args = 2, nil, original
+        @attempt, @checkpoint, @args = 2, Checkpoint.new(self, @store), original
       end
-
-      def checkpoint_store = @store
     end
 
     # The RecordedJobs, in the order in which they were enqueued. Their arguments have been
@@ -111,17 +110,11 @@ module Kathikon
         Results.new(partial) { page }
       end
 
-      # Records a NewJob and returns the enqueue's outcome. Internal to the client.
-      def record(job)
-        inject_failure([job])
-        add(job.body, job.options)
-      end
-
-      # Raises the next error from `fail_next`, if any, for an enqueue of these NewJobs. Internal to the client.
-      def inject_failure(jobs)
-        error = failures.shift or return
-        jobs.each { |job| add(job.body, job.options) } if error == OutcomeUnknown
-        raise error.new("the test made this enqueue fail", type: FAILURES[error])
+      # Records the NewJobs of one enqueue and returns their outcomes, or raises the next error from `fail_next`. Internal to the client.
+      def record(jobs)
+        error = failures.shift
+        outcomes = jobs.map { |job| add(job.body, job.options) } unless error == Unavailable
+        error ? raise(error.new("the test made this enqueue fail", type: FAILURES[error])) : outcomes
       end
 
       # Drops the repeated jobs, now and later. Internal to the package.

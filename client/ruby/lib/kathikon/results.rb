@@ -17,6 +17,9 @@ module Kathikon
     job.fetch(name) { job["#{name}_text"] || job["#{name}_base64"]&.unpack1("m") }
   end
 
+  # Returns a deep copy of parsed JSON. Internal to the package.
+  def self.copy(value) = Marshal.load(Marshal.dump(value))
+
   # An Enumerable of Outcome objects that fetches further pages on demand.
   #
   # If the jobs belong to a batch, `counts` is a Hash with the batch's "state" and its "completed",

@@ -45,9 +45,6 @@ module Kathikon
       raise Invalid.new("task #{job.worker} names a client whose spool is not #{@directory}", field: "client") unless delivers?(job)
       write([job], Spool.next_name)
       job.id
-    rescue OutcomeUnknown => e
-      e.job = job
-      raise
     end
 
     # Returns false if this spool's relay may serve another cluster than the job's. Internal to the client.
@@ -112,7 +109,7 @@ module Kathikon
     def sync_directory(jobs)
       File.open(@directory, &:fsync)
     rescue SystemCallError => e
-      raise OutcomeUnknown, "job #{jobs.first.id} is in the spool, but may not survive a power failure: #{e.message}"
+      raise OutcomeUnknown.new("job #{jobs.first.id} is in the spool, but may not survive a power failure: #{e.message}", job: jobs.first)
     end
 
     # Returns whether the file system is short of blocks or inodes. Ruby has no statvfs(), so this

@@ -4,17 +4,9 @@ module Kathikon
   # Rate-limits repeated warnings.
   class Warnings
     TOPICS_MAX = 1000
-    ONCE_MAX = 100
-
-    @logged = {}
 
     # Logs a warning unless this process has logged it before. Returns nil.
-    def self.once(text)
-      return if @logged.key?(text) || @logged.size >= ONCE_MAX
-      @logged[text] = true
-      Kathikon.log(:warn, text)
-      nil
-    end
+    def self.once(text) = ONCE.log(text, Float::MAX, text).then { nil }
 
     def initialize
       @lock, @logged_at = Mutex.new, {}
@@ -30,5 +22,7 @@ module Kathikon
       Kathikon.log(:warn, text)
       true
     end
+
+    ONCE = new
   end
 end

@@ -61,14 +61,10 @@ module Kathikon
     end
 
     def receive_unread
-      receive(@unread) if @unread
-      @unread = nil
-    end
-
-    def receive(worker)
+      worker = @unread or return
       @sent_at = @polled_at = Kathikon.now if worker["session"] != @worker["session"]
       @transport.settings.cluster.id = worker["cluster"] if worker["cluster"] != @worker["cluster"]
-      @worker, @awaiting_since, @warned = worker, nil, false
+      @worker, @unread, @awaiting_since, @warned = worker, nil, nil, false
     end
 
     def send_to_worker(fields)
@@ -103,11 +99,7 @@ module Kathikon
       send_to_worker(trouble: e.message)
     end
 
-    def start_helper(*arguments)
-      @helper = Thread.new { follow_up(*arguments) }
-    rescue ThreadError # the process is at its thread limit
-      follow_up(*arguments)
-    end
+    def start_helper(*arguments) = @helper = Kathikon.in_thread { follow_up(*arguments) }
 
     # Waits until the helper thread ends or a heartbeat is due. A new job may have a shorter lease.
     def await_helper

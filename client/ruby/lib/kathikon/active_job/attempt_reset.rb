@@ -23,11 +23,7 @@ module Kathikon
         private
 
         # Returns how often the job has ever failed, or nil if the worker cannot read the job.
-        def failures(attempt)
-          attempt.record.then { |job| job["errors"].size + job["errors_dropped"] }
-        rescue Error
-          nil
-        end
+        def failures(attempt) = attempt.record.then { |job| job["errors"].size + job["errors_dropped"] if job.any? }
       end
     end
   end
