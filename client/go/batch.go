@@ -287,6 +287,5 @@ func (b *Batch) Wait(ctx context.Context) error {
 // jobs that were removed or that the user may not inspect. Members still counts those jobs. The order
 // is not fixed, and a job that changes its state meanwhile can be repeated or missed.
 func (b *Batch) Results(ctx context.Context, each func(*Info) error) error {
-	_, err := b.client.pages(ctx, "/v1/jobs?whole=true&limit=1000&batch="+url.QueryEscape(b.ID), asMember(each))
-	return err
+	return eachRow(ctx, b.client.Request, "/v1/jobs", url.Values{"whole": {"true"}, "batch": {b.ID}}, asMember(each))
 }

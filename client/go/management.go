@@ -2,6 +2,7 @@ package kathikon
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"net/url"
@@ -116,22 +117,36 @@ func (c *Client) requestNamed(ctx context.Context, method, kind, name, verb stri
 
 type requester = func(ctx context.Context, method, path string, body, response any) error
 
+// page is a part of a list.
+type page[Row any] struct {
+	Jobs, Queues, Schedules, Sessions []Row // a list has one of these keys
+	Cursor                            string
+
+	// Only a list of upstream jobs has these fields.
+	Kind  string
+	Gone  int
+	Batch json.RawMessage
+}
+
 // eachRow calls visit for each row of a list, one page at a time.
 func eachRow[Row any](ctx context.Context, send requester, path string, query url.Values, visit func(*Row) error) error {
+	_, err := eachPage(ctx, send, path, query, visit)
+	return err
+}
+
+// eachPage is like eachRow, and also returns the last page.
+func eachPage[Row any](ctx context.Context, send requester, path string, query url.Values, visit func(*Row) error) (page[Row], error) {
 	query.Set("limit", "1000")
 	for {
-		var got struct {
-			Jobs, Queues, Schedules, Sessions []*Row // a list has one of these keys
-			Cursor                            string
-		}
+		var got page[Row]
 		err := send(ctx, http.MethodGet, path+"?"+query.Encode(), nil, &got)
-		for _, rows := range [][]*Row{got.Jobs, got.Queues, got.Schedules, got.Sessions} {
+		for _, rows := range [][]Row{got.Jobs, got.Queues, got.Schedules, got.Sessions} {
 			for i := 0; i < len(rows) && err == nil; i++ {
-				err = visit(rows[i])
+				err = visit(&rows[i])
 			}
 		}
 		if err != nil || got.Cursor == "" {
-			return err
+			return got, err
 		}
 		query.Set("cursor", got.Cursor)
 	}

@@ -79,15 +79,14 @@ func (s watchedSession) reportCrash() {
 
 // failJobs reports a crash for every job of the session at path.
 func failJobs(ctx context.Context, client *Client, path string) error {
-	var held page
+	var held page[Info]
 	if err := client.Request(ctx, "POST", path+"/heartbeat", nil, &held); err != nil {
 		return err
 	}
-	const maxRows = 1000 // the limit of a bulk request
 	var rows []fields
 	for i, one := range held.Jobs {
 		rows = append(rows, fields{"id": one.ID, "token": one.Token, "reason": "the worker's process ended"})
-		if len(rows) < maxRows && i < len(held.Jobs)-1 {
+		if len(rows) < maxBulkJobs && i < len(held.Jobs)-1 {
 			continue
 		}
 		var results struct{ Jobs []problem }

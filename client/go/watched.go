@@ -2,10 +2,10 @@ package kathikon
 
 import (
 	"context"
+	"reflect"
 	"runtime"
 	"strings"
 	"sync"
-	"sync/atomic"
 )
 
 // watched is the context of a handler or a step. It detects whether its cancellation has been received,
@@ -16,7 +16,6 @@ type watched struct {
 	source     <-chan struct{} // closed by the cancellation
 	done       chan struct{}   // closed with one value in its buffer, which the first receiver takes
 	start, end sync.Once
-	sawError   atomic.Bool
 }
 
 type watchedKey struct{}
@@ -31,6 +30,11 @@ func watch(ctx context.Context, job *Running) *watched {
 
 func (w *watched) closeDone() {
 	w.end.Do(func() { w.done <- struct{}{}; close(w.done) })
+}
+
+func (w *watched) receive() {
+	w.closeDone()
+	<-w.done
 }
 
 // Done implements [context.Context].
@@ -52,8 +56,7 @@ func (w *watched) Err() error {
 	err := w.Context.Err()
 	if err != nil {
 		w.job.noteCaller()
-		w.sawError.Store(true)
-		w.closeDone()
+		w.receive()
 	}
 	return err
 }
@@ -65,7 +68,8 @@ func (w *watched) Value(key any) any {
 	}
 	value := w.Context.Value(key)
 	if inner, ok := value.(context.Context); ok && inner.Err() != nil { // this is how context.Cause reads a cancellation
-		w.sawError.Store(true)
+		w.job.noteCaller()
+		w.receive()
 	}
 	return value
 }
@@ -74,23 +78,37 @@ func (w *watched) wasReceived() bool {
 	select {
 	case <-w.source:
 		w.closeDone() // waits for a concurrent call
-		return w.sawError.Load() || len(w.done) == 0
+		return len(w.done) == 0
 	default:
 		return false
 	}
 }
 
 // noteCaller counts a use of the handler's context during a step, because a step's function can use that
-// context instead of its own. Code that only passes the cancellation on to another context does not count.
+// context instead of its own.
 func (r *Running) noteCaller() {
-	if r == nil || !r.countsUse.Load() {
-		return
-	}
-	pc, _, _, _ := runtime.Caller(2)
-	if name := runtime.FuncForPC(pc).Name(); !strings.Contains(name, "propagateCancel.func") && !strings.Contains(name, "/client/go.") {
-		r.countsUse.Store(false) // looking up the caller is slow, and one use is enough
+	if r != nil && r.countsUse.Load() && !isForwarding() {
+		r.countsUse.Store(false) // reading the stack is slow, and one use is enough
 		r.uses.Add(1)
 	}
+}
+
+var ownPackage = reflect.TypeOf(watched{}).PkgPath()
+
+// isForwarding reports whether the caller of a context's method only serves a derived context. That is true of
+// this package, and of any goroutine that begins in package context, where it runs no work of the application.
+func isForwarding() bool {
+	var stack [16]uintptr
+	frames := runtime.CallersFrames(stack[:runtime.Callers(4, stack[:])])
+	caller, more := frames.Next()
+	entry := caller
+	for more {
+		var frame runtime.Frame
+		if frame, more = frames.Next(); !strings.HasPrefix(frame.Function, "runtime.") {
+			entry = frame
+		}
+	}
+	return strings.HasPrefix(caller.Function, ownPackage+".") || strings.HasPrefix(entry.Function, "context.")
 }
 
 // hasReceivedStop reports whether a stop has reached the handler.
