@@ -8,7 +8,8 @@ defmodule Kathikon do
   client's timeout expires. A failed call returns `{:error, %Kathikon.Error{}}`. To use a cluster
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
-  alias Kathikon.{Batch, Checkpoint, Client, Coordinator, Enqueue, Error, Job, JSON, Options}
+  import Kathikon.Options, only: [client!: 2]
+  alias Kathikon.{Batch, Checkpoint, Coordinator, Enqueue, Error, Job, JSON, Options}
   alias Kathikon.{Results, Routing, Settings, Shutdown, Subprocess, Transport, Wait}
 
   @type id() :: String.t() | Job.t()
@@ -136,19 +137,12 @@ defmodule Kathikon do
   def result(job, opts \\ []), do: with({:ok, job} <- completed(job, opts), do: Results.read(job))
 
   defp completed(job, opts) do
-    with {:ok, fields, ended} <- wait_until_finished(path(job), routed(opts, job), match?(%{outcome: :spooled}, job)) do
-      job = Job.from_response(fields)
-
-      cond do
-        job.state == :completed -> {:ok, job}
-        ended -> {:error, %{Error.new(:failed, Results.failure_message(job)) | job: job}}
-        true -> {:error, %{Error.new(:timeout, Results.timeout_message(job)) | job: job}}
-      end
-    end
+    with {:ok, fields} <- wait_until_finished(path(job), routed(opts, job), match?(%{outcome: :spooled}, job)),
+         do: Results.completed(Job.from_response(fields))
   end
 
   defp wait_until_finished(path, opts, spooled),
-    do: Wait.until_finished(client(opts, [:timeout]), path, opts[:timeout], spooled)
+    do: Wait.until_finished(client!(opts, [:timeout]), path, opts[:timeout], spooled)
 
   # ---- Batches and schedules ----
 
@@ -211,9 +205,10 @@ defmodule Kathikon do
   def wait(%Job{} = job, opts), do: done(completed(job, opts))
 
   def wait(batch, opts) do
-    with {:ok, found, ended} <- wait_until_finished("/v1/batches/#{batch}", opts, false) do
+    with {:ok, %{"state" => state} = found} when state not in ["succeeded", "failed"] <-
+           wait_until_finished("/v1/batches/#{batch}", opts, false) do
       message = "batch #{batch} has not finished yet: #{found["completed"]} of #{found["members"]} jobs are completed"
-      if ended, do: {:ok, found}, else: {:error, Error.new(:timeout, "#{message}; see `kathikon batch show #{batch}`")}
+      {:error, Error.new(:timeout, "#{message}; see `kathikon batch show #{batch}`")}
     end
   end
 
@@ -226,7 +221,7 @@ defmodule Kathikon do
   `partial: true` to skip missing jobs instead.
   """
   @spec results(String.t(), keyword()) :: Enumerable.t()
-  def results(batch, opts \\ []), do: Results.members(client(opts, [:partial]), batch, opts[:partial] == true)
+  def results(batch, opts \\ []), do: Results.members(client!(opts, [:partial]), batch, opts[:partial] == true)
 
   @doc """
   Returns a stream of a job's upstream results, in the same format as `results/2`. The upstream
@@ -241,7 +236,7 @@ defmodule Kathikon do
   end
 
   def before(%Job{} = job, opts),
-    do: Results.before(client(routed(opts, job), [:partial]), job.id, opts[:partial] == true)
+    do: Results.before(client!(routed(opts, job), [:partial]), job.id, opts[:partial] == true)
 
   @doc """
   Creates or updates the named schedule, which enqueues `job` at the times given by a cron
@@ -275,12 +270,10 @@ defmodule Kathikon do
 
   defp call(opts, method, path, body \\ nil) do
     headers = if method == "POST", do: [{"Idempotency-Key", Job.new_id()}], else: []
-    Transport.call(client(opts, [:query]), method, path, body, headers: headers, query: opts[:query])
+    Transport.call(client!(opts, [:query]), method, path, body, headers: headers, query: opts[:query])
   end
 
-  # Returns the client for a call, after checking that the call's other options are in `known`.
-  defp client(opts, known), do: given_client(opts, known) || Client.default()
-
+  # Returns the client that a call names, or nil, after checking that its other options are in `known`.
   defp given_client(opts, known), do: Options.validate!(opts, known ++ [:client])[:client]
 
   # Returns the options with the client of an existing job's cluster, unless they name a client.

@@ -8,6 +8,17 @@ defmodule Step do
     do: with({:ok, _} <- Kathikon.insert(Step, %{n: n}, batch: Kathikon.batch_of(job)), do: :ok)
 
   def perform(%{args: %{"again" => _} = args}), do: with({:ok, _} <- Kathikon.insert(Step, args), do: :ok)
+
+  def perform(%{args: %{"save" => kind}} = job) do
+    try do
+      Kathikon.step(job, "charge", fn -> if kind == "json", do: 1, else: self() end)
+    rescue
+      ArgumentError -> nil
+    end
+
+    {:error, "mail is down"}
+  end
+
   def perform(%{args: %{"n" => n}}), do: {:ok, n}
   def perform(job), do: {:ok, for(one <- Kathikon.before(job), do: one.result || one.error)}
 end
@@ -61,6 +72,11 @@ defmodule TestingTest do
              completed: ["no paper"],
              available: nil
            ]
+  end
+
+  test "a failure is final only after an unsavable step" do
+    assert [%{state: :discarded, attempts: 1}, %{state: :discarded, attempts: 3}] =
+             drain(fn -> for kind <- ["pid", "json"], do: Kathikon.insert(Step, %{save: kind}) end, runs: 3)
   end
 
   test "jobs run inside the hook, and a job that inserts itself is stopped" do

@@ -152,33 +152,25 @@ defmodule Kathikon.Client do
   # last valid token is used.
   def authorization(%{secret: nil}), do: []
 
-  def authorization(%{secret: {:token, text}}) do
-    case without_name("token", text) do
-      {:ok, text} -> bearer(text) || raise new(:invalid, "token is not a valid access token")
-      {:error, error} -> raise error
-    end
-  end
+  def authorization(%{secret: {:token, text}}),
+    do: bearer(without_name("token", text)) || raise(new(:invalid, "token is not a valid access token"))
 
   def authorization(%{secret: {:file, file}}) do
-    known = :persistent_term.get({__MODULE__, file}, nil)
     # Require a regular file, because a pipe could be read only once.
     bytes = with true <- File.regular?(file), {:ok, bytes} <- File.read(file), do: bytes, else: (_ -> "")
-
-    with {:ok, text} <- Text.setting("#{file}", bytes),
-         {:ok, text} <- without_name("#{file}", text) do
-      found = bearer(text)
-      if found && found != known, do: :persistent_term.put({__MODULE__, file}, found)
-      found || known || raise new(:invalid, "#{file} does not contain a valid access token")
-    else
-      {:error, error} -> known || raise error
-    end
+    text = without_name("#{file}", Text.setting!("#{file}", bytes))
+    found = bearer(text) || raise new(:invalid, "#{file} does not contain a valid access token")
+    if found != :persistent_term.get({__MODULE__, file}, nil), do: :persistent_term.put({__MODULE__, file}, found)
+    found
+  rescue
+    error in Kathikon.Error -> :persistent_term.get({__MODULE__, file}, nil) || reraise(error, __STACKTRACE__)
   end
 
   # Returns the value in NAME=token, as in a systemd or shell file. Returns any other text unchanged.
   defp without_name(where, text) do
     case bearer(text) || String.split(text, "=", parts: 2) do
-      [_name, value] -> Text.setting(where, value)
-      _ -> {:ok, text}
+      [_name, value] -> Text.setting!(where, value)
+      _ -> text
     end
   end
 

@@ -152,7 +152,7 @@ defmodule Kathikon.Job do
   end
 
   defp clear(name, job) do
-    {old, options} = Map.split(job.options, Map.get(@sent_as, name, [name]))
+    {old, options} = Map.split(job.options, sent_as(name))
 
     cond do
       name == :max_attempts -> %{job | options: options, max_attempts: 20}
@@ -191,23 +191,20 @@ defmodule Kathikon.Job do
   defp option({:key, key}, job), do: put_derived_id(job, id_of_key(key))
   defp option({:max_attempts, count}, job), do: send_with(%{job | max_attempts: count}, :max_attempts, count)
 
-  defp option({:schedule_at, at}, job) do
-    Options.check!(at, :schedule_at, "a DateTime", &is_struct(&1, DateTime))
-    job |> later(at) |> send_with(:schedule_at_ms, DateTime.to_unix(at, :millisecond))
-  end
+  defp option({:schedule_at, at}, job), do: job |> send_with(:schedule_at_ms, unix_ms!(at, :schedule_at)) |> later(at)
 
   defp option({:schedule_in, seconds}, job) do
     ms = max(0, Options.ms!(seconds, :schedule_in))
     job |> later(from_now(ms)) |> send_with(:schedule_in_ms, ms)
   end
 
-  defp option({:lease, seconds}, job), do: send_with(job, :lease_ms, Options.ms!(seconds, :lease))
-  defp option({:unique, text}, job), do: send_with(job, :unique_key, text)
+  defp option({name, seconds}, job) when name in [:lease, :expires_in],
+    do: send_with(job, hd(sent_as(name)), Options.ms!(seconds, name))
+
+  defp option({:expires_at, at}, job), do: send_with(job, :expires_at_ms, unix_ms!(at, :expires_at))
 
   defp option({:unique_until, until}, job),
     do: send_with(job, :unique_until, if(is_atom(until), do: until, else: Options.ms!(until, :unique_until)))
-
-  defp option({:replace, replace}, job), do: send_with(job, :unique_replace, replace)
 
   defp option({:after, jobs}, job) do
     unless Enumerable.impl_for(jobs),
@@ -216,11 +213,7 @@ defmodule Kathikon.Job do
     send_with(job, :after, Enum.map(jobs, &if(is_binary(&1), do: &1, else: &1.id)))
   end
 
-  defp option({name, value}, job) when name in [:if_failed, :batch], do: send_with(job, name, value)
-
-  defp option({:group_ordered, ordered}, job), do: if(ordered, do: send_with(job, :group_ordered, ordered), else: job)
-  defp option({:group_limit, limit}, job), do: send_with(job, :group_limit, limit)
-  defp option({:expires_in, seconds}, job), do: send_with(job, :expires_in_ms, Options.ms!(seconds, :expires_in))
+  defp option({:group_ordered, false}, job), do: job
 
   defp option({:group, group}, job) do
     Options.check!(group, :group, "a string, an atom or an integer", &(is_binary(&1) or is_atom(&1) or is_integer(&1)))
@@ -232,10 +225,12 @@ defmodule Kathikon.Job do
     job |> send_with(:group_rate_count, count) |> send_with(:group_rate_period_ms, Options.ms!(seconds, :group_rate))
   end
 
-  defp option({:expires_at, at}, job) do
-    Options.check!(at, :expires_at, "a DateTime", &is_struct(&1, DateTime))
-    send_with(job, :expires_at_ms, DateTime.to_unix(at, :millisecond))
-  end
+  defp option({name, value}, job), do: send_with(job, hd(sent_as(name)), value)
+
+  defp sent_as(name), do: Map.get(@sent_as, name, [name])
+
+  defp unix_ms!(at, name),
+    do: at |> Options.check!(name, "a DateTime", &is_struct(&1, DateTime)) |> DateTime.to_unix(:millisecond)
 
   defp same_id!(job, id) do
     [one, other] = for text <- [job.id, id], do: "#{text}" |> String.replace("-", "") |> String.downcase()

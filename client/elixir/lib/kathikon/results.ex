@@ -67,21 +67,21 @@ defmodule Kathikon.Results do
   def read(job), do: {:ok, job.result}
 
   # Returns the job's last failure reason, or nil if the job completed.
-  def error(%{state: :completed}), do: nil
-  def error(%{errors: errors}), do: List.last(errors)[:reason]
+  defp error(%{state: :completed}), do: nil
+  defp error(%{errors: errors}), do: List.last(errors)[:reason]
 
-  # Describes a discarded or cancelled job, with its last failure reason if it has one.
-  def failure_message(job) do
-    case error(job) do
-      nil -> "job #{job.id} was #{job.state}"
-      reason -> "job #{job.id} was #{job.state}: #{reason}"
-    end
+  # Returns the job at the end of a wait if it has completed, and otherwise the wait's error.
+  @spec completed(Job.t()) :: {:ok, Job.t()} | {:error, Error.t()}
+  def completed(%{state: :completed} = job), do: {:ok, job}
+
+  def completed(job) when job.state in [:discarded, :cancelled] do
+    cause = if reason = error(job), do: ": #{reason}"
+    {:error, %{Error.new(:failed, "job #{job.id} was #{job.state}#{cause}") | job: job}}
   end
 
-  @spec timeout_message(Job.t()) :: String.t()
-  def timeout_message(job) do
+  def completed(job) do
     reason = error(job)
     cause = if reason, do: "last error: #{hd(String.split(reason, "\n"))}", else: "see `kathikon show #{job.id}`"
-    "job #{job.id} has not finished yet: it is #{job.state}; #{cause}"
+    {:error, %{Error.new(:timeout, "job #{job.id} has not finished yet: it is #{job.state}; #{cause}") | job: job}}
   end
 end

@@ -21,27 +21,18 @@ defmodule Kathikon.Text do
     with "" <- setting!(name, bytes), do: nil
   end
 
-  # Like setting/2, but raises Kathikon.Error.
+  # Returns the text without a byte order mark, surrounding ASCII whitespace and one pair of ASCII quotes.
+  # Raises Kathikon.Error if the text is not UTF-8, or if the result starts or ends with a typographic
+  # quote or an invisible character.
   @spec setting!(String.t(), binary()) :: String.t()
   def setting!(name, bytes) do
-    case setting(name, bytes) do
-      {:ok, text} -> text
-      {:error, error} -> raise error
-    end
-  end
-
-  # Returns the text without a byte order mark, surrounding ASCII whitespace and one pair of ASCII quotes.
-  # Fails if the text is not UTF-8, or if the result starts or ends with a typographic quote or an
-  # invisible character.
-  @spec setting(String.t(), binary()) :: {:ok, String.t()} | {:error, Error.t()}
-  def setting(name, bytes) do
     with :ok <- check_encoding(bytes),
          characters = bytes |> String.replace_prefix("\uFEFF", "") |> String.to_charlist() |> trim() |> strip_quotes(),
          :ok <- check_edge("starts", List.first(characters)),
          :ok <- check_edge("ends", List.last(characters)) do
-      {:ok, List.to_string(characters)}
+      List.to_string(characters)
     else
-      why -> {:error, %{Error.new(:invalid, "#{name} #{why}") | field: name}}
+      why -> raise %{Error.new(:invalid, "#{name} #{why}") | field: name}
     end
   end
 

@@ -7,13 +7,14 @@ defmodule Kathikon.Wait do
   import Transport, only: [now: 0]
 
   @turns %{long: 64, short: 8}
+  @finished ~w(completed cancelled discarded succeeded failed)
   @probes 8
   @pause_ms 50
   @pause_ms_max 1000
 
-  # Returns the record at `path` once it has finished, or its current record after `timeout` seconds, and
-  # whether it has finished. A `spooled` job may not have reached the cluster yet.
-  @spec until_finished(Client.t(), String.t(), term(), boolean()) :: {:ok, map(), boolean()} | {:error, Error.t()}
+  # Returns the record at `path` once it has finished, or its current record after `timeout` seconds.
+  # A `spooled` job may not have reached the cluster yet.
+  @spec until_finished(Client.t(), String.t(), term(), boolean()) :: {:ok, map()} | {:error, Error.t()}
   def until_finished(client, path, timeout, spooled) do
     deadline = if timeout not in [nil, :infinity], do: now() + Options.ms!(timeout, :timeout)
     poll(%{client: client, path: path, deadline: deadline, spooled: spooled}, @pause_ms)
@@ -27,11 +28,8 @@ defmodule Kathikon.Wait do
     long = if left > 0, do: get(w, :long, min(most, left))
 
     case long || get(w, :short, 0) do
-      {:ok, %{"state" => state} = found} when state in ~w(completed cancelled discarded succeeded failed) ->
-        {:ok, found, true}
-
-      {:ok, found} when left == 0 ->
-        {:ok, found, false}
+      {:ok, %{"state" => state} = found} when state in @finished or left == 0 ->
+        {:ok, found}
 
       {:ok, _} when long != nil ->
         poll(%{w | spooled: false}, @pause_ms)

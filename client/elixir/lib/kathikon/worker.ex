@@ -66,8 +66,6 @@ defmodule Kathikon.Worker do
       @doc false
       def __job__, do: Keyword.drop(@kathikon_options, [:time_limit, :client, :on_discard])
       @doc false
-      def __time_limit__, do: @kathikon_options[:time_limit]
-      @doc false
       def __option__(name), do: @kathikon_options[name]
     end
   end
