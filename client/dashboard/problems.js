@@ -23,9 +23,11 @@ export const rules = {
   KathikonRoomShort: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: room_short},
   KathikonPayloadsNearLimit: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: payloads_near_limit},
   KathikonUsageHigh: {for_ms: MINUTE, warns_at_once: true, limit: 0.7, find: usage_high},
+  KathikonTimedKeysHigh: {for_ms: MINUTE, warns_at_once: true, limit: 90, find: ({metrics}, {limit}) => one(metrics, "timed_keys_percent") > limit &&
+    {words: `Timed unique keys take ${one(metrics, "timed_keys_percent")}% of their capacity. Above 100%, new jobs with such a key are rejected.`}},
   KathikonPinnedJobsEvicted: {severity: "critical", limit: 0, within_ms: 15 * MINUTE, find: (facts, {limit}, grown) =>
     grown("evicted_pinned_jobs_total").by > limit &&
-    {words: `The nearly full cluster gave up ${many(grown("evicted_pinned_jobs_total").by, "job")} whose result or unique key was still needed.`}},
+    {words: `The nearly full cluster gave up ${many(grown("evicted_pinned_jobs_total").by, "pinned job")}.`}},
   KathikonHistoryShort: {for_ms: 15 * MINUTE, limit: 600, find: ({metrics}, {limit}) => all(metrics, "history_seconds")
     .filter(({value}) => value < limit).map(({value}) => ({words: `Finished jobs were evicted, so the history reaches back only ${span(value * 1000)}.`}))},
   KathikonConnectionsNearLimit: {severity: "critical", for_ms: MINUTE, limit: 0.9, find: connections_near_limit},
@@ -93,8 +95,8 @@ export const rules = {
     one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster status to see what holds it."}},
   // The remaining rules have no matching alert.
   ClusterClockAhead: {limit: 10, find: ({metrics}, {limit}) => one(metrics, "cluster_clock_ahead_seconds") > limit &&
-    {words: `The cluster's clock is ${span(one(metrics, "cluster_clock_ahead_seconds") * 1000)} ahead of the nodes' clocks, so jobs can run or ` +
-      "expire early. Check time synchronization, and use delays instead of fixed times. The gap shrinks by 90 minutes per day."}},
+    {words: `The cluster's clock is ${span(one(metrics, "cluster_clock_ahead_seconds") * 1000)} ahead of the nodes' clocks, so recurring and ` +
+      "already scheduled jobs can run early. Check time synchronization. The gap shrinks by 90 minutes per day."}},
   UnknownTask: {has_gaps: true, find: unknown_tasks}, // A job has this cause only between two claims.
   Failing: {limit: 0.5, find: failing_workers},
   Slow: {find: slow_tasks},

@@ -11,8 +11,6 @@ import {is_limited} from "./queues.js";
 import {start_run} from "./run.js";
 import {add_causes, load_workers, worker_name} from "./serving.js";
 
-const KEEP_HINT = "Removed jobs free their timed unique keys, so allow at least the longest period";
-
 // The queue settings. `none` describes the default, which the API reports as 0. The two rate limit fields are displayed as one row.
 const SETTINGS = [
   {name: "executing_max", label: "Concurrency limit", none: "unlimited", hint: "Maximum number of executing jobs in the whole cluster"},
@@ -28,9 +26,9 @@ const SETTINGS = [
   {name: "jitter_percent", label: "Jitter", none: "none", hint: "Shortens each delay randomly, by up to this percentage"},
   {name: "dead_letter_queue", label: "Dead-letter queue", none: "none", is_queue: true, hint: "Jobs that keep failing move to this queue"},
   {name: "dead_letter_after", label: "Dead-letter after", none: "never", hint: "Failed attempts before a job moves. Keep it below Max attempts"},
-  {name: "completed_ms", label: "Keep completed", none: "cluster default", hint: KEEP_HINT},
-  {name: "cancelled_ms", label: "Keep cancelled", none: "cluster default", hint: KEEP_HINT},
-  {name: "discarded_ms", label: "Keep discarded", none: "cluster default", hint: KEEP_HINT},
+  {name: "completed_ms", label: "Keep completed", none: "cluster default"},
+  {name: "cancelled_ms", label: "Keep cancelled", none: "cluster default"},
+  {name: "discarded_ms", label: "Keep discarded", none: "cluster default"},
 ];
 
 const is_span = ({name}) => name.endsWith("_ms");

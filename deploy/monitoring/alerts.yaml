@@ -155,12 +155,19 @@ groups:
         annotations:
           summary: "Work and pinned jobs need {{ $value | humanizePercentage }} of the {{ $labels.limit }} limit"
           description: "Run kathikon stats to see the cause. See docs/runbooks/limits.md."
+      - alert: KathikonTimedKeysHigh
+        expr: max by (kathikon_cluster) (kathikon_timed_keys_percent and kathikon_ready == 1) > 90
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Timed unique keys take {{ $value }}% of their capacity"
+          description: "Above 100%, new jobs with a timed key are rejected. See docs/runbooks/limits.md."
       - alert: KathikonPinnedJobsEvicted
         expr: increase(max by (kathikon_cluster) (kathikon_evicted_pinned_jobs_total and kathikon_ready == 1)[15m:30s]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The nearly full cluster gave up needed results or timed unique keys"
-          description: "Jobs may miss their upstream results, and duplicates may be accepted. See docs/runbooks/limits.md."
+          summary: "The nearly full cluster gave up pinned jobs"
+          description: "Jobs may miss their upstream results, and SQS may accept duplicates. See docs/runbooks/limits.md."
       - alert: KathikonHistoryShort
         # After a single burst, the history is ten minutes long again before this alert fires.
         expr: min by (kathikon_cluster) (kathikon_history_seconds) < 600

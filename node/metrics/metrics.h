@@ -180,10 +180,12 @@
     X(USAGE_NEEDED, "usage_needed", "gauge",                                                       \
       "The usage that eviction cannot free without giving up pinned jobs.")                        \
     X(USAGE_MAX, "usage_max", "gauge", "The value of each limit that the cluster has.")            \
+    X(TIMED_KEYS, "timed_keys_percent", "gauge",                                                   \
+      "The timed unique keys' use of their capacity. Above 100, new ones are rejected.")           \
     X(EVICTED_JOBS, "evicted_jobs_total", "counter",                                               \
       "Finished jobs that were removed early to free capacity.")                                   \
     X(EVICTED_PINNED, "evicted_pinned_jobs_total", "counter",                                      \
-      "Evicted jobs whose result or timed unique key was still needed.")                           \
+      "Evicted jobs that were still pinned.")                                                      \
     X(EVICTED_BATCHES, "evicted_batches_total", "counter",                                         \
       "Finished batches that were removed early to free capacity.")                                \
     X(HISTORY, "history_seconds", "gauge",                                                         \

@@ -223,6 +223,7 @@ static void collect_usage(struct metrics *m, const struct fsm *fsm)
     m->usage = fsm_usage_report(fsm);
     /* This node's own limit can be lower than the cluster's. */
     m->usage.limits[USAGE_STATE_BYTES].max = m->numbers[METRIC_STATE_BYTES_MAX];
+    m->numbers[METRIC_TIMED_KEYS] = fsm_keys_percent(fsm);
     m->numbers[METRIC_EVICTED_JOBS] = m->usage.evicted.jobs;
     m->numbers[METRIC_EVICTED_PINNED] = m->usage.evicted.pinned_jobs;
     m->numbers[METRIC_EVICTED_BATCHES] = m->usage.evicted.batches;

@@ -55,7 +55,7 @@ enum {
     USAGE_LIMIT_COUNT
 };
 
-/* The threshold of the alert KathikonUsageHigh. Pinned jobs are given up at 75%. */
+/* The threshold of the alert KathikonUsageHigh. Needed results are given up at 75%. */
 #define USAGE_HIGH_PERCENT 70u
 
 struct limit_usage {
@@ -95,5 +95,14 @@ struct fsm;
 
 /* Returns the usage of every limit, in constant time. */
 struct usage_report fsm_usage_report(const struct fsm *fsm);
+
+/* The threshold of the alert KathikonTimedKeysHigh, and the value above which new jobs with a timed
+ * key are rejected. */
+#define KEYS_HIGH_PERCENT 90u
+#define KEYS_FULL_PERCENT 100u
+
+/* Returns how much of their capacity the timed keys take under the tightest limit, in percent.
+ * Returns 0 below feature level 10. Takes constant time. */
+uint64_t fsm_keys_percent(const struct fsm *fsm);
 
 #endif

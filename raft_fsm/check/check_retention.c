@@ -1,6 +1,7 @@
 /* check_retention.c - Recomputes the cursors, classes, pins and totals of state/retention/. */
 #include "raft_fsm/check/check_parts.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/state/clock/clock_lead.h"
 #include "raft_fsm/state/retention/classes.h"
 #include "raft_fsm/state/retention/finished_jobs.h"
 
@@ -56,6 +57,7 @@ static const char *check_list(const struct fsm *fsm, uint32_t queue, uint8_t sta
     const struct queue_cursors *cursors = queue_side_cursors(side, state);
     bool is_overdue = true;
     bool is_passed = state != KTH_JOB_DISCARDED;
+    uint32_t overdue = 0;
     uint32_t slot = side->in_state[state].first;
     for (; slot != SLOT_NONE; slot = slot_list_next(job_state_links(&fsm->jobs), slot)) {
         const struct job *job = job_at(&fsm->jobs, slot);
@@ -70,9 +72,11 @@ static const char *check_list(const struct fsm *fsm, uint32_t queue, uint8_t sta
         if (job->kept.is_overdue != is_overdue || job->kept.is_passed != is_passed) {
             return "a finished job is on the wrong side of a cursor";
         }
+        overdue += is_overdue;
         const char *why = check_finished(fsm, slot, sum);
         if (why != NULL) return why;
     }
+    if (overdue != cursors->overdue) return "the number of overdue jobs is wrong";
     bool is_lost = (is_overdue && cursors->retention != SLOT_NONE) ||
                    (is_passed && cursors->eviction != SLOT_NONE);
     return is_lost ? "a cursor is outside its list" : NULL;
@@ -152,12 +156,30 @@ static const char *check_pins(const struct fsm *fsm, struct recount *sum)
     return NULL;
 }
 
+static const char *check_unfinished(const struct fsm *fsm)
+{
+    uint64_t keys[USAGE_MEASURE_COUNT] = {0};
+    uint32_t converted = 0;
+    for (uint32_t slot = 0; slot < fsm->jobs.records.slot_count; slot++) {
+        const struct job *job = pages_peek(&fsm->jobs.records, slot);
+        if (job == NULL || job->state == 0) continue;
+        key_limit_add(fsm, job, 1, keys);
+        if (!job_is_converted(job)) continue;
+        const struct timer timer = {job->scheduled_ms, job->seq, slot};
+        if (!timer_heap_contains(&fsm->converted, &timer)) return "a converted job has no timer";
+        converted++;
+    }
+    if (converted != fsm->converted.count) return "the heap of converted jobs has extra entries";
+    bool is_same = memcmp(keys, fsm->unfinished_keys, sizeof(keys)) == 0;
+    return is_same ? NULL : "the size of the unfinished jobs with timed keys is wrong";
+}
+
 static const char *check_totals(const struct fsm *fsm, const struct recount *sum)
 {
     uint64_t timers = (uint64_t)fsm->retention.count + fsm->eviction[0].count +
                       fsm->eviction[1].count + fsm->ended.count + fsm->ended_pinned.count +
                       fsm->pin_ends.count + fsm->pins.batches.count;
-    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+    for (unsigned tier = 0; tier <= TIER_KEYS; tier++) {
         timers += fsm->classified[tier][false].count + fsm->classified[tier][true].count;
     }
     if (timers != sum->timers) return "a retention heap has extra entries";
@@ -175,6 +197,7 @@ const char *check_retention(const struct fsm *fsm)
     if (why == NULL) why = check_finished_batches(fsm, &sum);
     if (why == NULL) why = check_pins(fsm, &sum);
     if (why == NULL) why = check_totals(fsm, &sum);
+    if (why == NULL) why = check_unfinished(fsm);
     pin_table_release(&sum.pins);
     return why;
 }

@@ -15,10 +15,11 @@ struct job_side {
     /* Link in the session's job list while executing, in the group's job list while claimable, in the dead-letter list while
      * discarded, in a list of payload_usage.h while completed, or in the queue's delayed messages while scheduled. */
     struct slot_link in_session;
-    union {                    /* SLOT_NONE if none applies. */
-        uint32_t session_slot; /* The session's slot while executing. */
-        uint32_t age_place;    /* A waiting message's position in queue_messages.by_age. */
-        uint32_t pin_place;    /* A pinned job's position in a heap of retention/pins.h. */
+    union {                       /* SLOT_NONE if none applies. */
+        uint32_t session_slot;    /* The session's slot while executing. */
+        uint32_t age_place;       /* A waiting message's position in queue_messages.by_age. */
+        uint32_t pin_place;       /* A pinned job's position in a heap of retention/pins.h. */
+        uint32_t converted_place; /* A scheduled job's position in the heap of clock_lead.h. */
     };
     uint32_t timer_place; /* The job's position in its timer heap. See timer_heap.h. */
 };

@@ -46,6 +46,7 @@ enum kth_status payloads_record_restore(struct fsm *fsm, struct slice fields);
 /* Restores what the disks can hold. */
 enum kth_status disk_space_record_restore(struct fsm *fsm, struct slice fields);
 enum kth_status evictions_record_restore(struct fsm *fsm, struct slice fields);
+enum kth_status clock_lead_record_restore(struct fsm *fsm, struct slice fields);
 enum kth_status lost_record_restore(struct fsm *fsm, struct slice fields);
 
 #endif

@@ -4,6 +4,7 @@
 #ifndef KTH_RAFT_FSM_STATE_RETENTION_H
 #define KTH_RAFT_FSM_STATE_RETENTION_H
 
+#include "raft_fsm/command/command.h"
 #include "raft_fsm/state/state.h"
 
 /* --- Calls that keep the derived data current --- */
@@ -63,5 +64,23 @@ void retention_evict_for_batch(struct fsm *fsm, size_t size);
 
 /* Returns true if a batch with @id was evicted within the dedup window. */
 bool retention_remembers_batch(const struct fsm *fsm, const struct kth_id *id);
+
+/* --- The limit on timed keys --- */
+
+/* Adds @job to @sums, or subtracts it if @sign is -1, if it is unfinished and has a timed key that
+ * outlasts the dedup window. A shorter key frees its job about as soon as a tombstone expires. */
+void key_limit_add(const struct fsm *fsm, const struct job *job, int sign,
+                   uint64_t sums[USAGE_MEASURE_COUNT]);
+
+/* Call with each change of the state size by a job. */
+static inline void key_limit_count(struct fsm *fsm, const struct job *job, int sign)
+{
+    if (job_may_have_options(job)) key_limit_add(fsm, job, sign, fsm->unfinished_keys);
+}
+
+/* Returns KTH_OK if @spec has no timed key, or if there is capacity for that key. Otherwise returns
+ * KTH_ERR_LIMIT with a message in *@why. */
+enum kth_status key_limit_check(const struct fsm *fsm, const struct job_spec *spec,
+                                const char **why);
 
 #endif

@@ -51,7 +51,7 @@ static void init_retention(struct fsm *fsm)
     timer_heap_init(&fsm->ended, &fsm->batches.side, place);
     timer_heap_init(&fsm->ended_pinned, &fsm->batches.side, place);
     place = offsetof(struct job_side, timer_place);
-    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+    for (unsigned tier = 0; tier <= TIER_KEYS; tier++) {
         timer_heap_init(&fsm->classified[tier][false], &fsm->jobs.side, place);
         timer_heap_init(&fsm->classified[tier][true], &fsm->jobs.side, place);
     }
@@ -89,6 +89,7 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     timer_heap_init(&fsm->leases, &fsm->jobs.side, place);
     timer_heap_init(&fsm->lifetimes, &fsm->sessions.side,
                     offsetof(struct session_side, timer_place));
+    timer_heap_init(&fsm->converted, &fsm->jobs.side, offsetof(struct job_side, converted_place));
     init_retention(fsm);
     timer_heap_init(&fsm->idle, &fsm->queues.side, offsetof(struct queue_side, idle_place));
     timer_heap_init(&fsm->deleted, &fsm->queues.side, offsetof(struct queue_side, deleted_place));
@@ -111,6 +112,7 @@ void fsm_state_free(struct fsm *fsm)
 {
     if (fsm == NULL) return;
     timer_heap_release(&fsm->due);
+    timer_heap_release(&fsm->converted);
     timer_heap_release(&fsm->gone_timers);
     timer_heap_release(&fsm->leases);
     timer_heap_release(&fsm->lifetimes);
@@ -119,7 +121,7 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->eviction[1]);
     timer_heap_release(&fsm->pin_ends);
     timer_heap_release(&fsm->ended_pinned);
-    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+    for (unsigned tier = 0; tier <= TIER_KEYS; tier++) {
         timer_heap_release(&fsm->classified[tier][false]);
         timer_heap_release(&fsm->classified[tier][true]);
     }

@@ -3637,7 +3637,7 @@ components:
           additionalProperties: {$ref: '#/components/schemas/LimitUsage'}
         evicted_jobs: {type: [integer, 'null'], format: int64,
           description: 'Jobs evicted so far. The three counters are null only in a stale read of data that does not record evictions'}
-        evicted_pinned_jobs: {type: [integer, 'null'], format: int64, description: Evicted jobs whose result or timed unique key was still needed}
+        evicted_pinned_jobs: {type: [integer, 'null'], format: int64, description: Evicted jobs that were still pinned}
         evicted_batches: {type: [integer, 'null'], format: int64}
         history_since_ms: {type: [integer, 'null'], format: int64,
           description: No job that finished after this time has been evicted. Null if no eviction has been counted}

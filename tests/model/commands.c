@@ -659,6 +659,9 @@ static void put_command(struct commands *commands, const struct model *model, st
         put_operate(commands, to);
     } else if (choice < 96) {
         commands_put_user(commands, to);
+    } else if (choice == 96 && commands->wall_ms % 2 == 0) {
+        const struct command_clock_lead lead = {commands->wall_ms + 8 * some_delay_ms(commands)};
+        command_encode_clock_lead(to, &lead);
     } else if (choice < 98) {
         command_encode_tick(to);
     } else if (choice < 99 && percent(commands, 50)) {

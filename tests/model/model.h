@@ -163,6 +163,7 @@ struct model {
     uint32_t level;
     uint64_t payload_max;
     uint64_t payload_space; /* What the disks can hold, or 0 for plenty. */
+    uint64_t lead_end_ms;   /* When real time catches up with the wall clock, or 0. */
     uint64_t wall_ms;
     uint64_t lease_ms;
     uint64_t seq;

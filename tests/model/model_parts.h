@@ -165,6 +165,9 @@ bool model_holds_timed_key(const struct model *model, const struct model_job *jo
 bool model_shortage_is_severe(const struct model *model);
 /* Classifies a finished job, and removes it if it is overdue and not pinned. */
 void model_review(struct model *model, struct model_job *job);
+
+/* Returns KTH_OK unless @spec has a timed key for which there is no capacity. */
+enum kth_status model_admits_key(const struct model *model, const struct job_spec *spec);
 /* Releases a pin or evicts a job. Returns false if neither is due. */
 bool model_eviction_step(struct model *model);
 uint64_t model_eviction_due_ms(const struct model *model);
@@ -250,6 +253,15 @@ bool model_chain_ready(const struct model *model); /* there are some */
 
 /* Returns the call time in @options if it is before @stored_ms, otherwise @stored_ms. */
 uint64_t model_call_ms(struct slice options, uint64_t stored_ms);
+
+/* model_clock.c: real times on a wall clock that is ahead. */
+uint64_t model_on_wall(const struct model *model, uint64_t real_ms);
+uint64_t model_after_call(const struct model *model, struct slice options, uint64_t stored_ms,
+                          uint64_t delay_ms);
+void model_convert_expiry(struct model *model, struct model_job *job, bool is_new);
+
+/* Returns the converted job with the earliest requested time, or NULL, and when that job is due. */
+struct model_job *model_converted_first(const struct model *model, uint64_t *due_out);
 
 /* model_group.c: groups and expiry. */
 bool model_is_grouped(const struct model_job *job);

@@ -96,9 +96,15 @@ static enum model_class classify(const struct model *model, const struct model_j
     return is_input ? CLASS_DEAD_INPUT : own;
 }
 
-/* Returns the position of a class in the order of eviction. All pins have that of CLASS_KEY. */
-static enum model_class rank(enum model_class of)
+/* The rank of the timed keys that are never evicted. */
+#define RANK_KEPT_KEY CLASS_MEMBER
+
+/* Returns the position of @job in the order of eviction, if the job has the class @of. All pins that
+ * can be evicted have the position of CLASS_KEY. */
+static enum model_class rank(const struct model *model, const struct model_job *job,
+                             enum model_class of)
 {
+    if (of == CLASS_KEY && model->level >= 10 && !model_is_message(job)) return RANK_KEPT_KEY;
     return of == CLASS_DEPENDENCY || of == CLASS_MEMBER ? CLASS_KEY : of;
 }
 
@@ -148,7 +154,7 @@ static uint64_t amount(const struct model *model, enum model_class of, bool is_d
         if (!is_finished(job) || (is_disk && job->payload == 0)) continue;
         enum model_class known = job->kept.as != CLASS_NONE ? job->kept.as : model_own_class(job);
         if (known == CLASS_CAUSE) known = CLASS_UNDO;
-        if (rank(known) == of) sum += is_disk ? job->view.args.size : 1;
+        if (rank(model, job, known) == of) sum += is_disk ? job->view.args.size : 1;
     }
     return sum;
 }
@@ -166,8 +172,8 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     uint64_t pinned = amount(model, CLASS_KEY, is_disk);
     uint64_t inputs = amount(model, CLASS_DEAD_INPUT, is_disk);
     uint64_t target = (is_disk ? limit / 2 : most) + amount(model, CLASS_HISTORY, is_disk);
-    shortage.is_severe =
-        is_disk ? used > most : used > most + pinned + inputs || used > limit - limit / 16;
+    uint64_t kept = pinned + inputs + amount(model, RANK_KEPT_KEY, is_disk);
+    shortage.is_severe = is_disk ? used > most : used > most + kept || used > limit - limit / 16;
     bool has_shares = used <= (is_disk ? most : limit - limit / 16);
     uint64_t share = limit / (is_disk ? 64 : 16);
     shortage.evicts[CLASS_HISTORY] = !has_shares || amount(model, CLASS_HISTORY, is_disk) > share;
@@ -177,6 +183,39 @@ static struct shortage shortage_of(const struct model *model, bool is_disk)
     shortage.evicts[CLASS_KEY] =
         used > target + inputs && (pinned > limit / 16 || (is_disk && shortage.is_severe));
     return shortage;
+}
+
+static bool keys_are_full(const struct model *model, bool is_disk)
+{
+    uint64_t limit = is_disk ? model->payload_space : model->options.jobs_max;
+    uint64_t target = limit / 2 + (is_disk ? 0 : limit / 4);
+    uint64_t used = is_disk ? model_payload_bytes(model) : 0;
+    uint64_t keys = amount(model, RANK_KEPT_KEY, is_disk);
+    uint64_t waiting_keys = 0;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct model_job *job = model->jobs[i];
+        struct job_unique unique;
+        used += !is_disk && !job->gone;
+        if (job->gone || is_finished(job) || (is_disk && job->payload == 0)) continue;
+        if (job_unique_find(model_slice(job->view.options), &unique) &&
+            unique.span_ms > model->options.dedup_window_ms) {
+            waiting_keys += is_disk ? job->view.args.size : 1;
+        }
+    }
+    uint64_t yields = amount(model, CLASS_HISTORY, is_disk) + amount(model, CLASS_UNDO, is_disk) +
+                      amount(model, CLASS_DEAD_INPUT, is_disk);
+    return limit != 0 &&
+           ((used > target + yields && keys > limit / 16) || keys + waiting_keys > target);
+}
+
+enum kth_status model_admits_key(const struct model *model, const struct job_spec *spec)
+{
+    const struct model_job job = {.view.options = model_bytes(spec->options)};
+    struct job_unique unique;
+    if (model->level < 10 || !job_unique_find(spec->options, &unique)) return KTH_OK;
+    if (unique.until != KTH_UNIQUE_SPAN || model_is_message(&job)) return KTH_OK;
+    bool lacks_disk = spec->args.size >= 512 && keys_are_full(model, true);
+    return lacks_disk || keys_are_full(model, false) ? KTH_ERR_LIMIT : KTH_OK;
 }
 
 bool model_shortage_is_severe(const struct model *model)
@@ -203,7 +242,7 @@ static struct model_job *oldest(const struct model *model, enum model_class of, 
     }
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
-        if (job->gone || rank(job->kept.as) != of) continue;
+        if (job->gone || rank(model, job, job->kept.as) != of) continue;
         struct job_after after;
         bool is_dependent = (of == CLASS_UNDO || of == CLASS_DEAD_INPUT) &&
                             job->view.state == KTH_JOB_CANCELLED &&
@@ -260,7 +299,7 @@ static struct victim first_released(const struct model *model)
 static bool evict(struct model *model, struct victim victim)
 {
     if (victim.job == NULL || victim.due_ms > model->wall_ms) return false;
-    if (rank(classify(model, victim.job)) > victim.rank) {
+    if (rank(model, victim.job, classify(model, victim.job)) > victim.rank) {
         model_review(model, victim.job);
     } else {
         model_remove(model, victim.job);

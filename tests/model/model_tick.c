@@ -211,13 +211,19 @@ static uint32_t tick_once(struct model *model)
         move_due(model, job);
         return 1;
     }
+    uint64_t due;
+    job = model_converted_first(model, &due);
+    if (due <= model->wall_ms) {
+        job->view.available_at_ms = model->wall_ms;
+        model_move(model, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
+        return 1;
+    }
     struct model_queue *queue = rate_due(model);
     if (queue != NULL) {
         model_rate_fill(model, queue);
         model_opened(model, queue->name);
         return 1;
     }
-    uint64_t due;
     struct model_group *group = model_group_due(model, &due);
     if (due <= model->lease_ms) {
         model_group_settle(model, group);
@@ -280,7 +286,8 @@ static void removal(const struct model *model, uint64_t *due, uint64_t at)
 
 uint64_t model_due_wall_ms(const struct model *model)
 {
-    uint64_t due = UINT64_MAX;
+    uint64_t due;
+    (void)model_converted_first(model, &due);
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *job = model->jobs[i];
         earlier(&due, job_due_ms(job));

@@ -214,6 +214,7 @@ void book_spec(const struct book_job *job, struct job_spec *spec_out)
         .priority = job->priority,
         .max_attempts = job->max_attempts,
         .lease_ms = job->lease_ms,
+        .schedule_at_ms = job->schedule_at_ms,
         .schedule_in_ms = job->schedule_in_ms,
         .options = slice_of(job->options, job->options_size),
     };

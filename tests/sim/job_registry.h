@@ -68,6 +68,7 @@ struct book_job {
     uint32_t lease_ms;
     uint32_t args_begin;
     uint32_t args_size;
+    uint64_t schedule_at_ms; /* A real time, which overrides the delay. */
     uint64_t schedule_in_ms;
     uint8_t key; /* that it wants for itself, from 1; 0: none */
     uint8_t key_until;

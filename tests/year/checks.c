@@ -1,7 +1,7 @@
 /* checks.c - The rule that every run must obey.
  *
  * History never causes a rejection. Needed results and timed keys outlast all history, and only a
- * nearly full cluster gives them up. Nothing grows with the age of the cluster. */
+ * nearly full cluster gives up results or rejects new keys. Nothing grows with the age of the cluster. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,19 +51,32 @@ static void check_overflow(struct run *run, struct slice message)
         [FILLER_DEAD_LETTERS] = "dead letters: retry",
         [FILLER_RATE_BUCKETS] = "rate limits: use fewer keys",
         [FILLER_REMEMBERED_IDS] = "ids of jobs removed",
+        [FILLER_TIMED_KEYS] = "timed unique keys fill",
     };
     const char *cause = causes[run->profile->overflow];
-    assert_true(run->was_warned);
+    assert_true(run->profile->overflow == FILLER_TIMED_KEYS ? run->keys_were_high
+                                                            : run->was_warned);
     assert_non_null(memmem(message.data, message.size, cause, strlen(cause)));
     found(run, FOUND_OVERFLOW, "%.*s", (int)message.size, (const char *)message.data);
+}
+
+void check_other_work_continues(struct run *run)
+{
+    run_work(run, slice_text("default"));
+    run_pass(run, MINUTE);
+    const struct job_spec job = fx_spec(1);
+    assert_int_equal(fx_enqueue_spec(run->fx, &job), KTH_OK);
 }
 
 void check_rejection(struct run *run, enum finding kind, struct slice message)
 {
     if (run->was_rejected) return;
     run->was_rejected = true;
-    if (run->profile->overflow != FILLER_NONE && needed_percent(run) >= FULL_PERCENT) {
+    bool has_many_keys = run->profile->overflow == FILLER_TIMED_KEYS;
+    uint64_t full_percent = has_many_keys ? NEARLY_FULL_PERCENT : FULL_PERCENT;
+    if (run->profile->overflow != FILLER_NONE && needed_percent(run) >= full_percent) {
         check_overflow(run, message);
+        if (has_many_keys) check_other_work_continues(run);
         return;
     }
     found(run, kind, "work and promises need %" PRIu64 "%%, but: %.*s", needed_percent(run),
@@ -81,7 +94,8 @@ void check_promise_holds(struct run *run, struct item item)
     if (stream->load->holds(run, item)) return;
     /* The old level keeps an hour of history, so the upgrade must save the promises of that hour. */
     if (run->now_ms + HOUR < run->profile->upgrade_ms + stream->period_ms) return;
-    if (stream->load->may_yield && run->ledger.peak_percent >= NEARLY_FULL_PERCENT) {
+    bool is_kept = stream->load == &load_timed_key && feature_at(run->level, FEATURE_KEPT_KEYS);
+    if (stream->load->may_yield && !is_kept && run->ledger.peak_percent >= NEARLY_FULL_PERCENT) {
         const struct usage_report report = fsm_usage_report(run->fx->fsm);
         /* Each promise that was given up had at least one pinned job. */
         if (!report.counts_evictions || ++run->given_up <= report.evicted.pinned_jobs) return;
@@ -200,7 +214,9 @@ void check_step(struct run *run)
     run->ledger.peak_percent = larger(run->ledger.peak_percent, needed_percent(run));
     const struct usage_report report = fsm_usage_report(run->fx->fsm);
     run->was_warned = usage_is_high(&report.limits[USAGE_STATE_BYTES]);
-    bool alerts = run->was_warned || usage_is_high(&report.limits[USAGE_PAYLOAD_BYTES]) ||
+    run->keys_were_high = fsm_keys_percent(run->fx->fsm) > KEYS_HIGH_PERCENT;
+    bool alerts = run->was_warned || run->keys_were_high ||
+                  usage_is_high(&report.limits[USAGE_PAYLOAD_BYTES]) ||
                   report.evicted.pinned_jobs > 0;
     if (alerts && run->profile->is_quiet) found(run, FOUND_ALERT, "an alert would fire");
     if (run->now_ms > 0 && run->now_ms % MONTH == 0) check_month(run);

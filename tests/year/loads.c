@@ -447,6 +447,9 @@ static void prepare_administration(struct run *run)
     if (!feature_at(fsm_level(fx->fsm), FEATURE_LOST_MEMBERS)) return;
     command_encode_lost_member(fx_next(fx), &(struct command_lost_member){2, slice_text("n2:1")});
     apply(run);
+    if (!feature_at(fsm_level(fx->fsm), FEATURE_CLOCK_LEAD)) return;
+    command_encode_clock_lead(fx_next(fx), &(struct command_clock_lead){fx->wall_ms + DAY});
+    apply(run);
 }
 
 /* An operator adds a user and a paused queue, and deletes those of the previous item. */

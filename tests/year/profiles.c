@@ -92,11 +92,14 @@ const struct profile profiles[] = {
                  STREAM(cron, PER_MINUTE(20), 0),
                  STREAM(worker_crash, PER_MINUTE(10), 0)}},
 
-    /* These promises do not fit, so the oldest are given up, and nothing is rejected. */
-    {.name = "too-many-keys", .gets_bursts = true,
+    /* These keys do not fit, so new ones are rejected. Release 0.5.0 gives up the oldest. */
+    {.name = "too-many-keys", .overflow = FILLER_TIMED_KEYS,
      .streams = {STREAM(timed_key, PER_SECOND(25), DAY)}},
-    {.name = "too-many-large-keys", .gets_bursts = true,
+    {.name = "too-many-large-keys", .overflow = FILLER_TIMED_KEYS,
      .streams = {{&load_timed_key, PER_SECOND(10), DAY, ARGS_MAX}}},
+    /* These results do not fit, so the oldest are given up, and nothing is rejected. */
+    {.name = "too-many-results", .gets_bursts = true,
+     .streams = {{&load_dependent, PER_SECOND(4), DAY, ARGS_MAX}}},
 
     /* These records do not fit, and cannot be given up. */
     {.name = "dead-letters", .overflow = FILLER_DEAD_LETTERS, .at_old_level = FOUND_OVERFLOW,

@@ -35,7 +35,8 @@ struct load {
     bool (*holds)(struct run *run, struct item item);
     /* Returns true if the promise has ended. It is called in the following step. */
     bool (*has_ended)(struct run *run, struct item item);
-    bool may_yield; /* A nearly full cluster may give up the promise. */
+    bool
+        may_yield; /* A nearly full cluster may give up the promise, but no key from level 10 on. */
 };
 
 struct stream {
@@ -57,7 +58,13 @@ enum finding {
 };
 
 /* What fills the cluster, in a profile that needs more than fits. */
-enum filler { FILLER_NONE, FILLER_DEAD_LETTERS, FILLER_RATE_BUCKETS, FILLER_REMEMBERED_IDS };
+enum filler {
+    FILLER_NONE,
+    FILLER_DEAD_LETTERS,
+    FILLER_RATE_BUCKETS,
+    FILLER_REMEMBERED_IDS,
+    FILLER_TIMED_KEYS
+};
 
 struct profile {
     const char *name;
@@ -115,6 +122,7 @@ struct run {
     uint64_t accepted; /* Items that started before the first rejection. */
     bool was_rejected;
     bool was_warned;      /* The usage of state_max was high at the end of the last step. */
+    bool keys_were_high;  /* The same for the capacity of the timed keys. */
     uint64_t given_up;    /* Promises that the nearly full cluster did not keep. */
     uint64_t abandoned;   /* Batches that are never closed. */
     uint64_t huge_batch;  /* The id of the batch that grows, or 0. */
@@ -164,6 +172,7 @@ void run_need(struct run *run, struct demand demand, uint64_t ms);
 /* --- checks.c --- */
 
 void check_rejection(struct run *run, enum finding kind, struct slice message);
+void check_other_work_continues(struct run *run); /* Call after a timed key was rejected. */
 void check_promise_holds(struct run *run, struct item item);
 void check_promise_has_ended(struct run *run, struct item item);
 void check_removed(struct run *run, struct item item);

@@ -14,7 +14,7 @@ struct backup_space {
     bool is_shared; /* A node seems to keep its data on the same file system. */
     uint64_t disk_bytes;
     uint64_t payload_bytes;
-    bool has_pins;          /* Eviction could give up needed results or timed keys. */
+    bool has_pins;          /* A shortage would affect needed results or timed keys. */
     uint64_t history_bytes; /* The part of payload_bytes that is evicted before them. */
 };
 

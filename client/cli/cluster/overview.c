@@ -108,10 +108,23 @@ static void clock_warn(struct kth_client *leader, problem_fn *warn)
     uint64_t ahead_s = node_report_clock_ahead_s(leader);
     if (ahead_s <= CLOCK_AHEAD_S_MAX) return;
     (void)snprintf(problem, sizeof problem,
-                   "the cluster's clock is %" PRIu64 " seconds ahead of the nodes' clocks, so jobs "
-                   "can run or expire early. Check time synchronization, and use delays instead of "
-                   "fixed times. The gap shrinks by 90 minutes per day",
+                   "the cluster's clock is %" PRIu64 " seconds ahead of the nodes' clocks, so "
+                   "recurring and already scheduled jobs can run early. Check time "
+                   "synchronization. The gap shrinks by 90 minutes per day",
                    ahead_s);
+    warn(problem);
+}
+
+static void keys_warn(struct kth_client *leader, problem_fn *warn)
+{
+    char problem[PROBLEM_SIZE];
+    uint64_t percent = node_report_keys_percent(leader);
+    if (percent <= KEYS_HIGH_PERCENT) return;
+    (void)snprintf(problem, sizeof problem,
+                   "timed unique keys take %" PRIu64 "%% of their capacity, and new jobs with such "
+                   "a key are rejected%s. Shorten the keys' periods, or raise the limit that "
+                   "kathikon stats shows as most needed",
+                   percent, percent > KEYS_FULL_PERCENT ? "" : " above 100%");
     warn(problem);
 }
 
@@ -132,6 +145,7 @@ void overview_problems(const struct overview *overview, problem_fn *warn)
     const struct node_view *leader = view_of(overview, member_leader(list));
     if (leader != NULL && leader->list != NULL) {
         usage_warn_full_disk(leader->client, leader->id, warn);
+        keys_warn(leader->client, warn);
         clock_warn(leader->client, warn);
     }
 }

@@ -97,7 +97,7 @@ void usage_problems(const struct usage_report *report, problem_fn *warn)
     if (!threatens_pins || report->evicted.pinned_jobs == 0) return;
     (void)snprintf(text, sizeof text,
                    "pinned jobs are given up at 75%% (%" PRIu64 " so far), so their results "
-                   "are lost, and their unique keys no longer prevent duplicates",
+                   "are lost",
                    report->evicted.pinned_jobs);
     warn(text);
 }

@@ -12,6 +12,27 @@ struct callback {
     int64_t members;
 };
 
+struct known_batch {
+    struct kth_id id;
+    struct kth_id outer; /* Zero if there is none, or if the batch has finished. */
+    size_t task_at;
+    size_t task_size; /* 0 if no callback job is pending. */
+};
+
+void dump_callbacks_init(struct dump_callbacks *callbacks)
+{
+    buffer_init(&callbacks->counts, SIZE_MAX);
+    buffer_init(&callbacks->batches, SIZE_MAX);
+    buffer_init(&callbacks->tasks, SIZE_MAX);
+}
+
+void dump_callbacks_release(struct dump_callbacks *callbacks)
+{
+    buffer_release(&callbacks->counts);
+    buffer_release(&callbacks->batches);
+    buffer_release(&callbacks->tasks);
+}
+
 static int by_id(const void *a, const void *b)
 {
     return memcmp(a, b, sizeof(struct kth_id));
@@ -41,7 +62,22 @@ static void sum_up(struct buffer *callbacks)
     callbacks->size = (last + 1) * sizeof(*all);
 }
 
-enum kth_status dump_callbacks_read(struct kth_client *client, struct buffer *callbacks)
+static void add_batch(struct dump_callbacks *callbacks, const struct kth_batch *batch)
+{
+    struct known_batch known = {.id = batch->id, .task_at = callbacks->tasks.size};
+    if (batch->ended_at_ms == 0) {
+        known.outer = batch->outer;
+        /* A cancelled batch creates no callback job. */
+        known.task_size = batch->need == UINT32_MAX ? 0 : strlen(batch->worker);
+        buffer_put(&callbacks->tasks, batch->worker, known.task_size);
+    }
+    buffer_put(&callbacks->batches, &known, sizeof(known));
+    add(&callbacks->counts, &batch->id, (int64_t)batch->members);
+    /* A nested batch is a member, but not a job. */
+    if (!kth_id_is_zero(&batch->outer)) add(&callbacks->counts, &batch->outer, -1);
+}
+
+enum kth_status dump_callbacks_read(struct kth_client *client, struct dump_callbacks *callbacks)
 {
     struct kth_batch_list *list = NULL;
     do {
@@ -50,26 +86,51 @@ enum kth_status dump_callbacks_read(struct kth_client *client, struct buffer *ca
             kth_batches(client, PAGE, before == NULL ? NULL : before->cursor, &list);
         kth_batch_list_free(before);
         if (status != KTH_OK) {
-            buffer_clear(callbacks);
+            buffer_clear(&callbacks->counts);
+            buffer_clear(&callbacks->batches);
             return status == KTH_ERR_REFUSED ? KTH_OK : status;
         }
         for (size_t i = 0; i < list->count; i++) {
-            const struct kth_batch *batch = &list->batches[i];
-            add(callbacks, &batch->id, (int64_t)batch->members);
-            /* A nested batch is a member, but not a job. */
-            if (!kth_id_is_zero(&batch->outer)) add(callbacks, &batch->outer, -1);
+            add_batch(callbacks, &list->batches[i]);
         }
     } while (list->cursor != NULL);
     kth_batch_list_free(list);
-    sum_up(callbacks);
-    if (!callbacks->failed) return KTH_OK;
+    sum_up(&callbacks->counts);
+    size_t count = callbacks->batches.size / sizeof(struct known_batch);
+    if (count > 0) qsort(callbacks->batches.data, count, sizeof(struct known_batch), by_id);
+    if (!callbacks->counts.failed && !callbacks->batches.failed && !callbacks->tasks.failed) {
+        return KTH_OK;
+    }
     return client_fail(client, KTH_ERR_NOMEM, "not enough memory for the list of batches");
 }
 
-uint64_t dump_callbacks_members(const struct buffer *callbacks, const struct kth_id *id)
+/* Returns the entry of @size bytes that starts with @id in the sorted @entries, or NULL. */
+static const void *find(const struct buffer *entries, size_t size, const struct kth_id *id)
 {
-    if (callbacks->size == 0) return 0;
-    const struct callback *found =
-        bsearch(id, callbacks->data, callbacks->size / sizeof(*found), sizeof(*found), by_id);
+    if (entries->size == 0) return NULL;
+    return bsearch(id, entries->data, entries->size / size, size, by_id);
+}
+
+uint64_t dump_callbacks_members(const struct dump_callbacks *callbacks, const struct kth_id *id)
+{
+    const struct callback *found = find(&callbacks->counts, sizeof(*found), id);
     return found != NULL && found->members > 0 ? (uint64_t)found->members : 0;
+}
+
+void dump_callbacks_add_pending(const struct dump_callbacks *callbacks, const struct kth_id *id,
+                                struct json_out *out)
+{
+    char key[KTH_ID_TEXT_SIZE];
+    const struct known_batch *batch = find(&callbacks->batches, sizeof(*batch), id);
+    if (batch == NULL) return;
+    json_add_object(out, "pending_callbacks");
+    for (unsigned depth = 0; batch != NULL && depth < KTH_BATCH_DEPTH_MAX; depth++) {
+        kth_id_format(&batch->id, key);
+        if (batch->task_size > 0) {
+            json_add_text(out, key,
+                          slice_of(callbacks->tasks.data + batch->task_at, batch->task_size));
+        }
+        batch = find(&callbacks->batches, sizeof(*batch), &batch->outer);
+    }
+    json_close_object(out);
 }

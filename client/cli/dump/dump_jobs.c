@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/dump/dump_callbacks.h"
 #include "client/cli/output.h"
 #include "client/lib/calls/job_details.h"
 #include "client/lib/core/client.h"
@@ -105,11 +104,12 @@ static enum kth_status job_put(void *context, const struct job_export *fetched)
     job_dump_add_line(output_writer(), &export, &dump->source);
     uint64_t members = dump_callbacks_members(&dump->callbacks, &job->id);
     if (members > 0) json_add_u64(output_writer(), "batch_members", members);
+    bool is_member = job_batch_find(slice_of(job->options.data, job->options.size), &batch);
+    if (is_member) dump_callbacks_add_pending(&dump->callbacks, &batch, output_writer());
     status = dump_end_line(dump, job);
     if (status != KTH_OK) return status;
     dump->jobs++;
-    dump->members += !has_ended(job->state) &&
-                     job_batch_find(slice_of(job->options.data, job->options.size), &batch);
+    dump->members += is_member && !has_ended(job->state);
     return KTH_OK;
 }
 
@@ -376,7 +376,7 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     struct kth_event_list *list = NULL;
     *dump = (struct dump_jobs){.cli = cli};
     dump_writer_init(&dump->writer, stdout);
-    buffer_init(&dump->callbacks, SIZE_MAX);
+    dump_callbacks_init(&dump->callbacks);
     buffer_init(&dump->awaited, PAGE * KTH_AFTER * sizeof(struct kth_id));
     buffer_init(&dump->states, PAGE * KTH_AFTER);
     buffer_init(&dump->postponed, POSTPONED_MAX * sizeof(struct kth_id));
@@ -415,7 +415,7 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump)
 void dump_jobs_end(struct dump_jobs *dump, bool is_whole)
 {
     dump_writer_finish(&dump->writer, is_whole);
-    buffer_release(&dump->callbacks);
+    dump_callbacks_release(&dump->callbacks);
     buffer_release(&dump->awaited);
     buffer_release(&dump->states);
     buffer_release(&dump->postponed);

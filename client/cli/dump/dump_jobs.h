@@ -3,6 +3,7 @@
 #define KTH_CLIENT_CLI_DUMP_DUMP_JOBS_H
 
 #include "client/cli/cli.h"
+#include "client/cli/dump/dump_callbacks.h"
 #include "client/cli/dump/dump_marks.h"
 #include "raft_fsm/base/buffer.h"
 #include "rpc/json/job_dump.h"
@@ -10,7 +11,7 @@
 struct dump_jobs {
     struct cli *cli;
     struct dump_writer writer;
-    struct buffer callbacks; /* See dump_callbacks.h. */
+    struct dump_callbacks callbacks;
     struct dump_source source;
     uint64_t applied_index; /* With --stale, the node's log index at the start. Otherwise 0. */
     bool has_exports;       /* The node returns records that say which dependencies are unmet. */

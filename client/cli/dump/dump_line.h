@@ -7,19 +7,20 @@
 
 /* The JSON keys that `cluster load` reads directly. job_line_read() reads the keys that define a
  * job. */
-#define DUMP_KEYS_ALL(X)                  \
-    X(KIND, "kind")                       \
-    X(CLUSTER, "cluster")                 \
-    X(APPLIED_AT_MS, "applied_at_ms")     \
-    X(APPLIED_INDEX, "applied_index")     \
-    X(PAUSE_REASON, "pause_reason")       \
-    X(NAME, "name")                       \
-    X(ID, "id")                           \
-    X(STATE, "state")                     \
-    X(MAX_ATTEMPTS, "max_attempts")       \
-    X(ATTEMPTS, "attempts")               \
-    X(AVAILABLE_AT_MS, "available_at_ms") \
-    X(BATCH_MEMBERS, "batch_members")     \
+#define DUMP_KEYS_ALL(X)                      \
+    X(KIND, "kind")                           \
+    X(CLUSTER, "cluster")                     \
+    X(APPLIED_AT_MS, "applied_at_ms")         \
+    X(APPLIED_INDEX, "applied_index")         \
+    X(PAUSE_REASON, "pause_reason")           \
+    X(NAME, "name")                           \
+    X(ID, "id")                               \
+    X(STATE, "state")                         \
+    X(MAX_ATTEMPTS, "max_attempts")           \
+    X(ATTEMPTS, "attempts")                   \
+    X(AVAILABLE_AT_MS, "available_at_ms")     \
+    X(BATCH_MEMBERS, "batch_members")         \
+    X(PENDING_CALLBACKS, "pending_callbacks") \
     X(BATCH, "batch")
 
 enum dump_key {

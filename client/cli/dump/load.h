@@ -4,7 +4,7 @@
  * load_import.c stores jobs in their state. If the cluster or the user's permissions do not allow
  * that, load_enqueue.c enqueues the jobs again instead. load_existing.c checks the jobs whose ids are
  * taken. load_settings.c loads queues and schedules. load_sort.c orders the jobs that have
- * dependencies. */
+ * dependencies. load_callbacks.c finds the callback jobs that are lost. */
 #ifndef KTH_CLIENT_CLI_DUMP_LOAD_H
 #define KTH_CLIENT_CLI_DUMP_LOAD_H
 
@@ -58,6 +58,7 @@ struct load {
     bool jobs_only;
     bool finished;        /* Load finished jobs too. */
     bool partial;         /* Accept a truncated dump, and skip lines that are not JSON. */
+    bool without_batches; /* Load members even if their batch's callback job is lost. */
     uint8_t flags;        /* IMPORT_DRY_RUN and IMPORT_RUN. */
     uint64_t split_at_ms; /* From --split-at, or 0. */
 
@@ -73,6 +74,10 @@ struct load {
     struct load_graph graph;
     /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
     struct buffer finished_ids;
+    uint64_t timed_keys; /* Finished jobs with a live timed key, if the user cannot import them. */
+
+    struct buffer callbacks;    /* The lost callback jobs that have not been reported yet. */
+    size_t callbacks_compacted; /* The size of `callbacks` when it last had no duplicates. */
 
     enum load_pass pass;
     struct load_file *file; /* Current dump. */
@@ -88,7 +93,6 @@ struct load {
 
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
     uint64_t ended;          /* Finished jobs that were skipped. */
-    uint64_t dropped_keys;   /* Those of `ended` that still held a timed key. */
     uint64_t different;      /* Jobs whose id belongs to a different job. */
     uint64_t members;        /* Stored jobs that belonged to a batch. */
     uint64_t others;         /* Number of queues and schedules loaded. */
@@ -106,6 +110,12 @@ static inline bool load_is_merge(const struct load *load, uint64_t source)
 }
 
 /* ---- load.c ---- */
+
+/* Returns true if the job of @line holds a timed key whose period has not ended. */
+bool load_holds_timed_key(const struct dump_line *line);
+
+/* Returns true if the load includes the finished job of @line even if no other job needs it. */
+bool load_includes_finished(const struct load *load, const struct dump_line *line);
 
 /* Reports that the current line is invalid, and returns KTH_ERR_INVALID. */
 enum kth_status load_invalid_line(const struct load *load, const char *why);
@@ -159,6 +169,16 @@ bool load_is_superseded(const struct load *load, const struct dump_line *line);
 
 /* Reads the sorted dumps. Changes nothing in the cluster. Returns KTH_OK if all can be loaded. */
 enum kth_status load_scan(struct load *load);
+
+/* ---- load_callbacks.c ---- */
+
+/* Records the callback jobs that wait for the job of @line. If the job @blocks, their loss fails the
+ * load. */
+void load_callbacks_add(struct load *load, const struct dump_line *line, bool blocks);
+
+/* Names the recorded callback jobs that this cluster will not run, and forgets them. Returns KTH_OK
+ * unless the load must fail. */
+enum kth_status load_callbacks_report(struct load *load);
 
 /* ---- load_existing.c ---- */
 

@@ -1,7 +1,5 @@
 #include "client/cli/jobs/timed_keys.h"
 
-#include <inttypes.h>
-
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
@@ -15,10 +13,6 @@ struct removal {
     job_pages_fn *page;
     const void *filter;
     uint64_t before_ms; /* Unless 0, only the jobs that finished before this time. */
-    /* If either is set, the jobs are not deleted at once, but get this retention. */
-    uint64_t keep_ms;
-    uint32_t keep_count;
-    bool warns_without_jobs; /* Without jobs, nothing shows whether later ones will have keys. */
 };
 
 /* Returns when the period of the job's unique key ends, or 0 if the job has no timed key. */
@@ -50,16 +44,7 @@ bool timed_key_warn(const struct kth_job *job)
 static bool warn_if_affected(const struct removal *removal, const struct kth_job *job)
 {
     uint64_t finished_ms = job->completed_at_ms + job->cancelled_at_ms + job->discarded_at_ms;
-    uint64_t end_ms = key_end_ms(job);
-    if (removal->before_ms != 0 && finished_ms >= removal->before_ms) return false;
-    if (removal->keep_ms == 0 && removal->keep_count == 0) return timed_key_warn(job);
-    /* A key that has expired still shows what the retention would do to the queue's later jobs. */
-    if (end_ms <= finished_ms + (removal->keep_count != 0 ? 0 : removal->keep_ms)) return false;
-    cli_message(
-        "warning: this retention can free timed unique keys early, so duplicates can run; to "
-        "prevent that, set --keep-%s to `default`, or to at least %" PRIu64 "s without a count",
-        kth_job_state_text(job->state), (end_ms - job->inserted_at_ms + 999) / 1000);
-    return true;
+    return (removal->before_ms == 0 || finished_ms < removal->before_ms) && timed_key_warn(job);
 }
 
 static int fail_if_unreachable(const struct cli *cli, enum kth_status status)
@@ -77,12 +62,6 @@ static int check(const struct cli *cli, const struct removal *removal)
         enum kth_status status = removal->page(cli->client, removal->filter, KTH_PAGE_MAX,
                                                previous == NULL ? NULL : previous->cursor, &list);
         kth_job_list_free(previous);
-        bool is_empty = status == KTH_ERR_NOT_FOUND || (status == KTH_OK && list->count == 0);
-        if (removal->warns_without_jobs && pages == 0 && is_empty) {
-            cli_message(
-                "warning: if this queue's jobs will have timed unique keys, retain the jobs "
-                "for at least the keys' period and without a count, or duplicates can run");
-        }
         if (status != KTH_OK) return fail_if_unreachable(cli, status);
         for (size_t i = 0; i < list->count && !is_done; i++) {
             is_done = warn_if_affected(removal, &list->jobs[i]);
@@ -131,22 +110,4 @@ int timed_keys_check_purge(const struct cli *cli, const char *queue, const struc
 {
     const struct kth_job_filter filter = {.queue = queue, .state = purge->state};
     return check(cli, &(struct removal){queue_page, &filter, .before_ms = purge->before_ms});
-}
-
-int timed_keys_check_retention(const struct cli *cli, const char *queue,
-                               const struct kth_queue_settings *settings)
-{
-    const uint64_t ms[] = {settings->completed_ms, settings->cancelled_ms, settings->discarded_ms};
-    const uint32_t counts[] = {settings->completed_count, settings->cancelled_count,
-                               settings->discarded_count};
-    int code = CLI_OK;
-    for (int i = 0; i < 3 && code == CLI_OK; i++) {
-        if (ms[i] == 0 && counts[i] == 0) continue;
-        const struct kth_job_filter filter = {.queue = queue, .state = KTH_JOB_COMPLETED + i};
-        const struct removal removal = {queue_page, &filter, .keep_ms = ms[i],
-                                        .keep_count = counts[i],
-                                        .warns_without_jobs = filter.state == KTH_JOB_COMPLETED};
-        code = check(cli, &removal);
-    }
-    return code;
 }

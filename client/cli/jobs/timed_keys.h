@@ -17,7 +17,5 @@ bool timed_key_warn(const struct kth_job *job);
 int timed_keys_check_ids(const struct cli *cli); /* Checks the command's arguments. */
 int timed_keys_check_pages(const struct cli *cli, job_pages_fn *page, const void *filter);
 int timed_keys_check_purge(const struct cli *cli, const char *queue, const struct kth_purge *purge);
-int timed_keys_check_retention(const struct cli *cli, const char *queue,
-                               const struct kth_queue_settings *settings);
 
 #endif

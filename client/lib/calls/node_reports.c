@@ -149,6 +149,11 @@ uint64_t node_report_clock_ahead_s(struct kth_client *client)
     return metric_fetch(client, "\nkathikon_cluster_clock_ahead_seconds ");
 }
 
+uint64_t node_report_keys_percent(struct kth_client *client)
+{
+    return metric_fetch(client, "\nkathikon_timed_keys_percent ");
+}
+
 bool node_report_level(struct kth_client *client, struct level_report *report_out)
 {
     struct level_report report = {.raise_in_ms = 0};

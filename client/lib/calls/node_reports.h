@@ -51,6 +51,9 @@ enum kth_status node_report_payloads(struct kth_client *client, struct payload_r
  * node does not report that. */
 uint64_t node_report_clock_ahead_s(struct kth_client *client);
 
+/* Returns how much of their capacity the timed keys take, or 0 if the node does not report that. */
+uint64_t node_report_keys_percent(struct kth_client *client);
+
 /* A node's account of the next raise of the feature level. */
 struct level_report {
     bool is_blocked;      /* A member prevents the raise. */

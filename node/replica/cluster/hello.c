@@ -48,7 +48,7 @@ static void clock_compare(struct replica *r, struct peer *peer, uint64_t wall_ms
                       (unsigned long long)peer->id, (unsigned long long)apart);
 }
 
-uint64_t replica_wall_ms(const struct replica *r)
+static uint64_t agreed_wall_ms(const struct replica *r, const struct majority_clock *clock)
 {
     int64_t ahead_ms[CLOCK_SAMPLES_MAX];
     uint32_t count = 0;
@@ -58,8 +58,22 @@ uint64_t replica_wall_ms(const struct replica *r)
                         r->now.mono_ms - peer->clock_sample_ms <= CLOCK_SAMPLE_TTL_MS;
         if (peer->voter && is_fresh) ahead_ms[count++] = peer->clock_offset_ms;
     }
-    return majority_clock_now_ms(&r->majority_clock, ahead_ms, count, members_voters(&r->members),
+    return majority_clock_now_ms(clock, ahead_ms, count, members_voters(&r->members),
                                  r->now.mono_ms);
+}
+
+uint64_t replica_wall_ms(const struct replica *r)
+{
+    return agreed_wall_ms(r, &r->majority_clock);
+}
+
+uint64_t replica_earliest_wall_ms(const struct replica *r)
+{
+    struct majority_clock clock = r->majority_clock;
+    if (clock.local_offset_ms < clock.steady_offset_ms) {
+        clock.steady_offset_ms = clock.local_offset_ms;
+    }
+    return agreed_wall_ms(r, &clock);
 }
 
 int64_t replica_clock_error_ms(const struct replica *replica)

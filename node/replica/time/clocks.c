@@ -1,22 +1,21 @@
 #include "node/replica/time/clocks.h"
 
 #include "raft_fsm/base/assert.h"
-
-/* The lower bound for the wall clock advances 1/16 slower than real time. If the bound is an hour
- * ahead, real time catches up after 16 hours. */
-#define SLOWER 16u
+#include "raft_fsm/command/types/cluster_commands.h"
 
 void clocks_start(struct clocks *clocks, uint64_t wall_ms, uint64_t mono_ms)
 {
     *clocks = (struct clocks){.wall_floor_ms = wall_ms, .wall_mono_ms = mono_ms};
 }
 
-/* Returns the current lower bound for the wall clock. */
+/* Returns the current lower bound for the wall clock. The bound advances slower than real time, which
+ * catches up with a lead of an hour after 16 hours. */
 static uint64_t floor_ms(const struct clocks *clocks, uint64_t mono_ms)
 {
     KTH_ASSERT(mono_ms >= clocks->wall_mono_ms);
     uint64_t passed_ms = mono_ms - clocks->wall_mono_ms;
-    return clocks->wall_floor_ms + passed_ms - (passed_ms + SLOWER - 1) / SLOWER;
+    return clocks->wall_floor_ms + passed_ms -
+           (passed_ms + CLOCK_LEAD_SLOWER - 1) / CLOCK_LEAD_SLOWER;
 }
 
 uint64_t clocks_wall_ms(const struct clocks *clocks, uint64_t now_ms, uint64_t mono_ms)

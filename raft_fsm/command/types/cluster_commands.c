@@ -67,4 +67,10 @@ enum kth_status validate_lost_member(const struct command_lost_member *member, c
     return reject("id must be at least 1, and address at most 238 printable bytes", why);
 }
 
+enum kth_status validate_clock_lead(const struct command_clock_lead *lead, const char **why)
+{
+    if (lead->end_ms >= 1 && lead->end_ms <= CLOCK_LEAD_END_MS_MAX) return KTH_OK;
+    return reject("end_ms is out of range; it must be 1 to 4054436812799984", why);
+}
+
 ROW_CODEC(lost_member_row, lost_member_is_valid(it->id, it->address))

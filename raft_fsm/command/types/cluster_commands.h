@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"
+#include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/status.h"
 
 enum cluster_action {
@@ -52,6 +53,19 @@ struct command_lost_member {
     struct slice address; /* The member's peer address, or empty to forget the member. */
 };
 #define FIELDS_command_lost_member(F) F(u64, id), F(slice16, address)
+
+/* A wall clock that is ahead of real time loses 1 ms in this many, until real time has caught up. */
+#define CLOCK_LEAD_SLOWER 16u
+
+/* The latest time at which a lead can end. */
+#define CLOCK_LEAD_END_MS_MAX (CLOCK_LEAD_SLOWER * KTH_TIME_MS_MAX)
+
+/* COMMAND_CLOCK_LEAD records how far the wall clock is ahead. Only the leader proposes it. The
+ * result has no body. See state/clock/clock_lead.h. */
+struct command_clock_lead {
+    uint64_t end_ms; /* When real time will have caught up. 1 to CLOCK_LEAD_END_MS_MAX. */
+};
+#define FIELDS_command_clock_lead(F) F(u64, end_ms)
 
 /* QUERY_LOST_MEMBERS has no body. Its result is a u16 count and these rows. */
 struct lost_member_row {

@@ -4,13 +4,21 @@
 
 #include "raft_fsm/state/retention.h"
 
-/* Returns the current class of the finished job in @slot. If its default retention has ended
+/* Returns the current class of the finished job in @slot. If its retention has ended
  * (@is_overdue), returns JOB_CLASS_NONE unless the job is still needed. */
 enum job_class classify_job(const struct fsm *fsm, uint32_t slot, bool is_overdue);
 
-enum tier class_tier(enum job_class job_class);
+/* Returns the tier of @job if it has @job_class. The key of an SQS message is a deduplication id,
+ * which is evicted like a needed result. */
+enum tier class_tier(const struct job *job, enum job_class job_class);
 
-/* Returns true if a job of this class is in a heap from which it can be evicted. */
+/* Returns the tier with which the records of @tier are evicted. */
+static inline enum tier eviction_tier(const struct fsm *fsm, enum tier tier)
+{
+    return tier == TIER_KEYS && !fsm_has(fsm, FEATURE_KEPT_KEYS) ? TIER_PINNED : tier;
+}
+
+/* Returns true if a job of this class is in the heap of its tier. */
 static inline bool class_is_evictable(enum job_class job_class)
 {
     return job_class != JOB_CLASS_NONE && job_class != JOB_CLASS_WORK &&
@@ -41,8 +49,9 @@ static inline bool job_keeps_inputs(const struct job *job)
 /* Returns the tier under which a finished job is counted. */
 static inline enum tier finished_job_tier(const struct job *job)
 {
-    if (job->kept.as != JOB_CLASS_NONE) return class_tier(job->kept.as);
-    return job->state == KTH_JOB_COMPLETED ? TIER_HISTORY : class_tier(retention_own_class(job));
+    if (job->kept.as != JOB_CLASS_NONE) return class_tier(job, job->kept.as);
+    return job->state == KTH_JOB_COMPLETED ? TIER_HISTORY
+                                           : class_tier(job, retention_own_class(job));
 }
 
 /* Returns true if a classified job has a payload, or may keep a cancelled dependency that has one. */

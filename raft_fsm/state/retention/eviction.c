@@ -1,6 +1,7 @@
 #include "raft_fsm/state/retention/eviction.h"
 
 #include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/retention/classes.h"
 #include "raft_fsm/state/retention/finished_jobs.h"
 
 #define NO_EVICTION ((struct eviction){.due_ms = UINT64_MAX})
@@ -18,16 +19,11 @@ struct pressures {
     struct pressure payloads; /* Only a job with a payload does. */
 };
 
-static uint64_t three_quarters(uint64_t limit)
+/* Returns how much of @measure is evicted with @tier. */
+static uint64_t size_of(const struct fsm *fsm, enum usage_measure measure, enum tier tier)
 {
-    return limit / 2 + limit / 4;
-}
-
-/* Tombstones do not count as jobs here, because evicting jobs would only create more tombstones. */
-static uint64_t used_of(const struct fsm *fsm, enum usage_measure measure)
-{
-    if (measure == USAGE_JOBS) return fsm->jobs.records.used - fsm->jobs_gone;
-    return measure == USAGE_STATE_BYTES ? fsm->state_bytes : fsm_payload_bytes(fsm);
+    const uint64_t *by_tier = fsm->finished[measure];
+    return by_tier[tier] + (tier == eviction_tier(fsm, TIER_KEYS) ? by_tier[TIER_KEYS] : 0);
 }
 
 /* Returns the tiers that must shrink for the usage to fall to @target. Finished batches and pinned
@@ -36,11 +32,12 @@ static unsigned tiers_above(const struct fsm *fsm, enum usage_measure measure, u
                             uint64_t share)
 {
     unsigned tiers = 1u << TIER_HISTORY;
-    for (unsigned tier = 0; tier <= TIER_PINNED && used_of(fsm, measure) > target; tier++) {
+    for (unsigned tier = 0; tier <= TIER_PINNED && eviction_used(fsm, measure) > target; tier++) {
         uint64_t kept = tier == TIER_BATCHES || tier == TIER_PINNED ? share : 0;
-        if (fsm->finished[measure][tier] <= kept) continue;
+        uint64_t size = size_of(fsm, measure, tier);
+        if (size <= kept) continue;
         tiers |= 1u << tier;
-        target += fsm->finished[measure][tier] - kept;
+        target += size - kept;
     }
     return tiers;
 }
@@ -63,15 +60,15 @@ static unsigned spared(const struct fsm *fsm, enum usage_measure measure, uint64
 static inline void add_limit(struct pressure *pressure, const struct fsm *fsm,
                              enum usage_measure measure, uint64_t limit)
 {
-    uint64_t used = used_of(fsm, measure);
+    uint64_t used = eviction_used(fsm, measure);
     uint64_t share = limit / 16;
     if (limit == 0 || used <= limit / 2) return;
     const uint64_t *by_tier = fsm->finished[measure];
-    unsigned tiers = tiers_above(fsm, measure, three_quarters(limit), share);
+    unsigned tiers = tiers_above(fsm, measure, eviction_target(limit), share);
     bool is_near = used > limit - share;
     pressure->tiers |= tiers & ~spared(fsm, measure, share, is_near);
-    uint64_t kept = by_tier[TIER_DEAD_INPUTS] + by_tier[TIER_PINNED];
-    if (is_near || used > three_quarters(limit) + kept) pressure->is_high = true;
+    uint64_t kept = by_tier[TIER_DEAD_INPUTS] + by_tier[TIER_PINNED] + by_tier[TIER_KEYS];
+    if (is_near || used > eviction_target(limit) + kept) pressure->is_high = true;
 }
 
 /* Everything yields at half of the capacity, because only the next snapshot frees the space, and a
@@ -90,10 +87,10 @@ static inline void add_disk(struct pressure *pressure, const struct fsm *fsm,
                             enum usage_measure measure, uint64_t capacity)
 {
     if (capacity == 0) return;
-    uint64_t used = used_of(fsm, measure);
+    uint64_t used = eviction_used(fsm, measure);
     uint64_t target = eviction_disk_target(fsm, measure, capacity, used);
     if (used <= target) return;
-    bool is_high = used > three_quarters(capacity);
+    bool is_high = used > capacity / 2 + capacity / 4;
     unsigned tiers = tiers_above(fsm, measure, target, is_high ? 0 : capacity / 16);
     pressure->tiers |= tiers & ~spared(fsm, measure, capacity / 64, is_high);
     if (is_high) pressure->is_high = true;

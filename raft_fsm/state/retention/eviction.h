@@ -11,6 +11,20 @@ struct eviction {
     bool only_classifies;
 };
 
+/* Returns the usage above which a configured @limit evicts more than history. */
+static inline uint64_t eviction_target(uint64_t limit)
+{
+    return limit / 2 + limit / 4;
+}
+
+/* Returns the usage of @measure. Tombstones do not count as jobs here, because evicting jobs would
+ * only create more tombstones. */
+static inline uint64_t eviction_used(const struct fsm *fsm, enum usage_measure measure)
+{
+    if (measure == USAGE_JOBS) return fsm->jobs.records.used - fsm->jobs_gone;
+    return measure == USAGE_STATE_BYTES ? fsm->state_bytes : fsm_payload_bytes(fsm);
+}
+
 /* Returns the eviction that a tick performs next. */
 struct eviction eviction_next(const struct fsm *fsm);
 

@@ -1,7 +1,7 @@
 /* finished_jobs.h - The indexes that find the next finished job to remove.
  *
  * A queue lists its finished jobs from oldest to newest. Two cursors move along each list, one for
- * the default retention and one for eviction. Most jobs are classified only when a cursor arrives. If
+ * the retention and one for eviction. Most jobs are classified only when a cursor arrives. If
  * the job must stay, it joins the heap of its class and the cursor moves on, so no job is scanned
  * twice. */
 #ifndef KTH_RAFT_FSM_STATE_RETENTION_FINISHED_JOBS_H
@@ -12,7 +12,7 @@
 struct expiring_job {
     uint64_t due_ms; /* UINT64_MAX if there is no such job. */
     uint32_t slot;
-    bool is_default; /* The default retention ends, and not a limit that the queue has set. */
+    bool spares_pins; /* False only for a limit that a queue has set, below feature level 10. */
 };
 
 /* Returns the job of @queue whose retention ends first. */

@@ -1,11 +1,12 @@
 /* usage.c - What counts toward the limits, and what fills them. */
+#include "raft_fsm/state/retention/classes.h"
 #include "raft_fsm/state/retention/eviction.h"
 
 /* Returns how much of @measure eviction can free. */
 static uint64_t evictable(const struct fsm *fsm, enum usage_measure measure)
 {
     uint64_t sum = 0;
-    for (unsigned tier = 0; tier <= TIER_PINNED; tier++) {
+    for (unsigned tier = 0; eviction_tier(fsm, tier) <= TIER_PINNED; tier++) {
         sum += fsm->finished[measure][tier];
     }
     return fsm_has(fsm, FEATURE_RETENTION_CLASSES) ? sum : 0;
@@ -15,6 +16,7 @@ uint64_t fsm_exempt_bytes(const struct fsm *fsm, enum usage_measure measure, uin
 {
     if (!fsm_has(fsm, FEATURE_RETENTION_CLASSES)) return 0;
     uint64_t bytes = evictable(fsm, measure) + fsm->used[measure][USAGE_IDS];
+    if (fsm_has(fsm, FEATURE_KEPT_KEYS)) bytes += fsm->finished[measure][TIER_KEYS];
     return bytes < limit / 8 ? bytes : limit / 8;
 }
 
@@ -46,6 +48,7 @@ static const enum usage_kind reported_as[TIER_COUNT] = {
     [TIER_BATCHES] = USAGE_FINISHED_BATCHES,
     [TIER_DEAD_INPUTS] = USAGE_HISTORY,
     [TIER_PINNED] = USAGE_PINNED,
+    [TIER_KEYS] = USAGE_PINNED,
     [TIER_WORK] = USAGE_DEAD,
 };
 

@@ -62,7 +62,7 @@ passed 'the CLI ranks groups, names a missing worker, and says what a filter has
 # ---- A dump keeps the order and the checkpoint ----
 kathikon cluster dump >jobs.jsonl 2>>log || fail 'dump'
 start_node other
-kathikon cluster load jobs.jsonl >/dev/null 2>said || fail "$(cat said)"
+kathikon cluster load --without-batches jobs.jsonl >/dev/null 2>said || fail "$(cat said)"
 prints '"order"' '.blocked_by' show "${ids[1]}"
 prints 3600000 '.expires_at_ms - .inserted_at_ms' show "$id"
 prints '"a"' .group cron show yearly
@@ -75,7 +75,7 @@ passed 'a dump keeps groups, their order, expiry and checkpoints'
 start_node third
 kathikon user set admin cluster >admin.token 2>>log || fail 'user set admin'
 kathikon --token-file admin.token --yes user set anonymous 'enqueue,claim,inspect,manage:*' >/dev/null 2>>log || fail 'user set anonymous'
-kathikon cluster load jobs.jsonl >/dev/null 2>said || fail "$(cat said)"
+kathikon cluster load --without-batches jobs.jsonl >/dev/null 2>said || fail "$(cat said)"
 expect_text said "job ${ids[0]} was loaded without its checkpoint"
 expect_text said "job ${ids[0]} has already started, but later jobs of its ordered group can now overtake it"
 [ "$(grep -c '^kathikon: job ' said)" = 2 ] || fail "the load warns about other jobs: $(cat said)"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tests that each command that frees timed unique keys warns and names the remedy, and that harmless commands do not warn.
+# Tests that each command that frees timed unique keys warns and names the remedy, that harmless commands do not warn,
+# and that a load keeps the keys.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 
@@ -21,6 +22,13 @@ finish() {
   quietly "$kathikon" work --queue "$1" --exec "${3:-true}" --max-jobs 1
 }
 
+removed() { ! "$kathikon" show "$1" >/dev/null 2>&1; }
+
+holds() { # KEY
+  "$kathikon" enqueue charge --unique "$1" 2>"$scratch/said" && fail "no job holds $1"
+  expect_text "$scratch/said" 'holds the unique key'
+}
+
 start_node old
 finish timed 1d
 finish timed 1d
@@ -28,12 +36,14 @@ finish other 1ms
 finish other 'done'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'
 
-is_silent queues set timed --keep-completed 1d --keep-cancelled 1s
-warns '--keep-completed .* 86400s' queues set timed --keep-completed 23h
-warns 'without a count' queues set timed --keep-completed 2d,100
+is_silent queues set timed --keep-completed 1ms,1
+finish timed 1ms
+within 30 removed "$id" || fail 'an unpinned job has outlasted the limit'
+holds key-1
+id=$("$kathikon" enqueue charge --queue other)
+quietly "$kathikon" cancel "$id"
 is_silent queues set timed --keep-completed default
-warns 'retain the jobs' queues set unused --keep-completed 1s
-passed 'a retention warns if it can end before the keys'
+passed 'a retention spares the keys'
 
 is_silent delete "$id"
 is_silent purge other --state completed
@@ -52,9 +62,13 @@ passed 'deletes and purges warn about active keys'
 
 stop_node old
 start_node new
-warns --finished cluster load "$scratch/dump"
-expect_text "$scratch/said" '2 of the skipped jobs'
-is_silent cluster load "$scratch/dump" --finished
-"$kathikon" enqueue charge --unique key-1 2>"$scratch/said" && fail 'the remedy has not restored the key'
-expect_text "$scratch/said" 'holds the unique key'
-passed 'a load warns about the keys of skipped jobs, and its remedy works'
+is_silent cluster load "$scratch/dump"
+expect_text "$scratch/said" '2 jobs; 0 jobs already existed, 2 finished jobs were skipped'
+holds key-1
+passed 'a load keeps the live keys, and skips the other finished jobs'
+
+"$kathikon" user set admin cluster >"$scratch/token" 2>/dev/null || fail 'cannot add a user'
+quietly "$kathikon" --token-file "$scratch/token" --yes user set anonymous 'enqueue,claim,inspect,manage:*'
+"$kathikon" cluster load "$scratch/dump" 2>"$scratch/said" && fail 'a load without the permission has dropped the keys'
+expect_text "$scratch/said" '2 finished jobs hold timed unique keys'
+passed 'a load that cannot keep the keys fails'

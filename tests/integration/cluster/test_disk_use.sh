@@ -142,7 +142,7 @@ contains "$scratch/out" 'timed unique keys' && fail "the keys have enough space:
 earlier 2001
 leave_free 47
 night 0 2001 new
-expect_text "$scratch/out" 'may give up timed unique keys'
+expect_text "$scratch/out" 'may give up needed results and reject timed unique keys'
 stop keyed
 passed 'old backups give way to timed keys, and a backup that still threatens them warns'
 

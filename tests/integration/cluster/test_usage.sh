@@ -37,9 +37,16 @@ cluster_start c 1
 within 30 count_expired 0 || fail 'the replayed log has counted the message again'
 passed 'a restart does not report old expiries'
 
-for key in {1..6}; do enqueue --unique "$key" --unique-until 1d >/dev/null || fail 'cannot enqueue'; done
+for key in {1..9}; do
+  if [ "$key" -le 3 ]; then
+    quietly enqueue --unique "$key" --unique-until 1d
+  else
+    input=$(enqueue) || fail 'cannot enqueue'
+    quietly "$kathikon" enqueue reader --queue later --after "$input"
+  fi
+done
 post() { curl -fsS -H 'Content-Type: application/json' -d @- "$url/v1/jobs/$1"; }
-for _ in {1..6}; do
+for _ in {1..9}; do
   post claim <<<'{"queues": ["default"]}' | jq '{jobs: [.jobs[] | {id, token}]}' | post complete >/dev/null || fail 'cannot complete a job'
 done
 for _ in {1..60}; do enqueue >"$scratch/out" 2>&1 || break; done
@@ -48,7 +55,15 @@ within 30 usage_is '.evicted_pinned_jobs > 0 and .history_since_ms > 0' || fail 
 within 30 contains "$scratch/c/1.log" 'event=pinned_jobs_evicted' || fail 'the log does not report the pinned jobs'
 curl -fsS "$url/metrics" >"$scratch/out"
 grep -q '^kathikon_evicted_pinned_jobs_total [1-6]$' "$scratch/out" || fail 'the metrics do not report the pinned jobs'
-passed 'a backlog that displaces timed keys is reported'
+passed 'a backlog that displaces needed results is reported'
+
+"$kathikon" enqueue task --unique new --unique-until 1d >"$scratch/out" 2>&1 && fail 'a new timed key was accepted'
+expect_text "$scratch/out" 'timed unique keys fill their share of state_max'
+"$kathikon" --json search --state completed --limit 100 | grep -o '"unique_key"' | wc -l | grep -qx 3 || fail 'a timed key was evicted'
+curl -fsS "$url/metrics" | grep -x 'kathikon_timed_keys_percent 1[0-9][0-9]' >/dev/null || fail 'the metrics do not report the keys'
+"$kathikon" cluster status >"$scratch/out" 2>&1
+expect_text "$scratch/out" 'of their capacity, and new jobs with such a key are rejected. '
+passed 'timed keys stay, and the error, the metrics and the status name them'
 
 for command in stats 'cluster status'; do
   # shellcheck disable=SC2086 # The command has several words.

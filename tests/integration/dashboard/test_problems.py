@@ -50,6 +50,7 @@ RULES = (
     ("KathikonPayloadsNearLimit", "kathikon_payload_bytes 99\nkathikon_payload_bytes_max 100", NEEDED.format("payload_max", 91)),
     ("KathikonUsageHigh state_max", NEEDED.format("state_max", 70), NEEDED.format("state_max", 90)),
     ("KathikonUsageHigh batches", NEEDED.format("batches", 70), NEEDED.format("batches", 71)),
+    ("KathikonTimedKeysHigh", "kathikon_timed_keys_percent 90", "kathikon_timed_keys_percent 91"),
     ("KathikonPinnedJobsEvicted", "kathikon_evicted_jobs_total 1", "kathikon_evicted_pinned_jobs_total 1"),
     ("KathikonHistoryShort", "kathikon_history_seconds 600", "kathikon_history_seconds 599"),
     ("KathikonMessagesExpired", *(f"kathikon_messages_expired_total 1\nkathikon_evicted_jobs_total {count}" for count in (0, 1))),

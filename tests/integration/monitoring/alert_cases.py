@@ -70,6 +70,8 @@ MINUTES = {
     "many open batches": ("UsageHigh", needing("batches", 71)),
     "work fills the memory": ("UsageHigh RoomShort", needing("state_max", 91)),
     "work fills payload_max": ("UsageHigh PayloadsNearLimit", needing("payload_max", 91)),
+    "timed keys near their capacity": ("TimedKeysHigh", {"timed_keys_percent": 91}),
+    "many timed keys": ("", {"timed_keys_percent": 90}),
     "a pinned job is evicted": ("PinnedJobsEvicted", {"evicted_pinned_jobs_total": "0x6 1 1"}),
     "a new node copies old evictions": ("", {"evicted_pinned_jobs_total": (5, "_x4 0 5 5 5")}),
     "short history": ("HistoryShort", {"history_seconds": 599}),

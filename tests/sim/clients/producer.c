@@ -50,6 +50,9 @@ static void job_draw(struct actor *actor, struct book_job *job)
     job->args_size = (uint32_t)prng_below(prng, plan->args_max + 1);
     if (prng_percent(prng, plan->schedule_percent)) {
         job->schedule_in_ms = prng_between(prng, 1, 4000);
+        if (job->schedule_in_ms % 3 == 0) {
+            job->schedule_at_ms = cluster_wall_ms(actor->sim->cluster) + job->schedule_in_ms;
+        }
     }
     if (prng_percent(prng, plan->unique_percent)) {
         job->key = (uint8_t)prng_between(prng, 1, BOOK_KEYS_MAX);

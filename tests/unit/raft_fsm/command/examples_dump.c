@@ -64,6 +64,11 @@ void example_lost_member(struct buffer *to)
     command_encode_lost_member(to, &(struct command_lost_member){3, slice_text("queue3:7700")});
 }
 
+void example_clock_lead(struct buffer *to)
+{
+    command_encode_clock_lead(to, &(struct command_clock_lead){1700000000000});
+}
+
 void example_query_lost_members(struct buffer *to)
 {
     command_encode_query_plain(to, QUERY_LOST_MEMBERS);

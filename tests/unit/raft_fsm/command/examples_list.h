@@ -71,6 +71,7 @@
     X(import)               \
     X(split)                \
     X(lost_member)          \
+    X(clock_lead)           \
     X(query_lost_members)   \
     X(query_job_row)        \
     X(query_cause)          \

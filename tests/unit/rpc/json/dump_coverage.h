@@ -14,6 +14,7 @@
 #define DUMP_RECORD_STATE_MAX       LEFT_OUT("the limit depends on the memory of the nodes")
 #define DUMP_RECORD_SPLIT           LEFT_OUT("it describes the past of one cluster")
 #define DUMP_RECORD_LOST            LEFT_OUT("each cluster has its own members")
+#define DUMP_RECORD_CLOCK_LEAD      LEFT_OUT("each cluster has its own clock")
 #define DUMP_RECORD_DISK_SPACE      LEFT_OUT("each cluster measures its own disks")
 #define DUMP_RECORD_EVICTIONS       LEFT_OUT("they describe the past of one cluster")
 #define DUMP_RECORD_PAYLOADS        LEFT_OUT("addresses belong to one cluster; jobs carry their args")

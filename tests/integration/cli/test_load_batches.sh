@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# Tests that a load does not silently lose the callback job of an unfinished batch.
+# shellcheck source=tests/integration/shell/common.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
+
+loads() { "$kathikon" cluster load "$@" >/dev/null 2>"$scratch/out"; }
+open_batch() { "$kathikon" --json batch open "$@" 2>/dev/null | jq -er .id; }
+only() { jq -c "select(.queue == \"$1\" and .kind == \"job\")" "$scratch/dump" >"$scratch/$1"; }
+
+start_node old
+plain=$(open_batch) || fail 'cannot open a batch'
+outer=$(open_batch --then publish) || fail 'cannot open a batch'
+inner=$(open_batch --batch "$outer") || fail 'cannot open a nested batch'
+quietly "$kathikon" enqueue row --queue plain --batch "$plain"
+for _ in 1 2; do quietly "$kathikon" enqueue row --queue nested --batch "$inner"; done
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'
+only plain
+only nested
+loads "$scratch/dump" || fail "the cluster that has the batch rejects its dump: $(cat "$scratch/out")"
+
+start_node new
+for flags in '' --dry-run; do
+  loads "$scratch/dump" $flags && fail "the load $flags accepts the loss of a callback job"
+  expect_text "$scratch/out" "batch $outer is unfinished, and its callback job \"publish\" will not run"
+  expect_text "$scratch/out" 'add --without-batches'
+  [ "$(grep -c 'is unfinished' "$scratch/out")" = 1 ] || fail "other batches are named: $(cat "$scratch/out")"
+done
+"$kathikon" queues show plain >/dev/null 2>&1 && fail 'the failed load has created a queue'
+passed "a load that would lose an outer batch's callback job changes nothing"
+
+jq -c 'del(.pending_callbacks)' "$scratch/plain" | loads - && fail 'a dump of an earlier release may lose a callback job'
+expect_text "$scratch/out" "batch $plain is unfinished"
+loads "$scratch/plain" || fail "a batch without a callback job fails the load: $(cat "$scratch/out")"
+passed 'a batch without a callback job is loaded, if the dump shows that'
+
+for flags in --dry-run ''; do
+  loads "$scratch/nested" --split-at 2020-01-01T00:00:00Z $flags || fail "the merge $flags fails: $(cat "$scratch/out")"
+  expect_text "$scratch/out" "batch $outer is unfinished"
+done
+passed 'a merge and its dry run name the callback job'
+
+start_node third
+loads "$scratch/dump" --without-batches || fail "the flag does not help: $(cat "$scratch/out")"
+expect_text "$scratch/out" '3 jobs were loaded without their batch'
+passed '--without-batches loads the members as plain jobs'
