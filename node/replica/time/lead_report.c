@@ -9,6 +9,16 @@ static uint64_t recorded_end_ms(const struct replica *r)
     return is_pending ? r->lead_report.end_ms : fsm_clock_lead_end_ms(r->fsm);
 }
 
+/* Returns how much more the wall clock gains before it slows down. It keeps the pace of the old
+ * clock until a backward jump has been accepted. */
+static uint64_t pending_gain_ms(const struct replica *r)
+{
+    uint64_t accepted_ms = r->majority_clock.jump_since_ms + CLOCK_JUMP_ACCEPT_MS;
+    if (accepted_ms <= r->now.mono_ms || replica_earliest_wall_ms(r) >= replica_wall_ms(r))
+        return 0;
+    return (accepted_ms - r->now.mono_ms) / CLOCK_LEAD_SLOWER;
+}
+
 void lead_report_update(struct replica *r)
 {
     if (!r->ready || !feature_at(fsm_level(r->fsm), FEATURE_CLOCK_LEAD)) return;
@@ -17,7 +27,7 @@ void lead_report_update(struct replica *r)
     if (real_ms > wall_ms) real_ms = wall_ms;
     uint64_t end_ms = recorded_end_ms(r);
     uint64_t recorded_ms = end_ms > real_ms ? (end_ms - real_ms) / CLOCK_LEAD_SLOWER : 0;
-    uint64_t lead_ms = wall_ms - real_ms;
+    uint64_t lead_ms = wall_ms - real_ms + pending_gain_ms(r);
     if (lead_ms <= recorded_ms + TOLERANCE_MS && recorded_ms <= lead_ms + TOLERANCE_MS) return;
     if (wall_ms > KTH_TIME_MS_MAX) return; /* The state machine ignores such an entry. */
     const struct command_clock_lead lead = {.end_ms = real_ms + lead_ms * CLOCK_LEAD_SLOWER};

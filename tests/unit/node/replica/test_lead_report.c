@@ -55,8 +55,9 @@ TEST(a_job_that_is_enqueued_right_after_the_correction_runs_on_time)
     begin_ahead(1);
     uint64_t at_ms = cluster_wall_ms(cluster) + 3 * MINUTE_MS;
     assert_int_equal(enqueue_at(at_ms), KTH_OK);
-    uint64_t end_ms = fsm_clock_lead_end_ms(leader_state());
     expect_due_at(at_ms);
+    uint64_t end_ms = fsm_clock_lead_end_ms(leader_state());
+    cluster_run(cluster, MINUTE_MS); /* A steady lead needs no further command. */
     assert_int_equal(fsm_clock_lead_end_ms(leader_state()), end_ms);
 }
 
