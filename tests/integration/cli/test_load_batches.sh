@@ -10,7 +10,7 @@ only() { jq -c "select(.queue == \"$1\" and .kind == \"job\")" "$scratch/dump" >
 start_node old
 plain=$(open_batch) || fail 'cannot open a batch'
 outer=$(open_batch --then publish) || fail 'cannot open a batch'
-inner=$(open_batch --batch "$outer") || fail 'cannot open a nested batch'
+inner=$(open_batch --in "$outer") || fail 'cannot open a nested batch'
 quietly "$kathikon" enqueue row --queue plain --batch "$plain"
 for _ in 1 2; do quietly "$kathikon" enqueue row --queue nested --batch "$inner"; done
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'

@@ -103,6 +103,6 @@
     X(job_event, zero)        \
     X(queue, closed_until_ms) \
     X(schedule, text)         \
-    X(fsm_core, lost_hash)
+    X(fsm_core, lead_end_ms)
 
 #endif
