@@ -147,7 +147,7 @@ function change(job) {
 
 async function rerun(job) {
   const place = job.moved_from ? ` in the dead-letter queue ${job.queue}` : "";
-  const holder = job.unique_key && (await get(["unique"], {key: job.unique_key, queue: job.queue}).catch(() => null))?.job;
+  const holder = job.unique_key && (await get(["unique"], {key: job.unique_key, queue: job.queue, worker: job.worker}).catch(() => null))?.job;
   const made = await report(`A copy of the job was enqueued${place}.`, create_job(["jobs", job.id, "rerun"]));
   if (!made) return;
   go(["jobs", made.id]);

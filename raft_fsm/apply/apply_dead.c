@@ -3,7 +3,7 @@
  * twice across those repeats. */
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/state/transition.h"
-#include "raft_fsm/state/transition_keys.h"
+#include "raft_fsm/state/transition_follow.h"
 #include "raft_fsm/view/dead_scan.h"
 
 #define SCAN_MAX 5000u
@@ -27,7 +27,7 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
         uint32_t slot = dead_scan_next(&scan);
         if (slot == SLOT_NONE) break;
         if (dead->action == DEAD_RETRY) {
-            if (keys_retry_blocker(fsm, job_at(&fsm->jobs, slot)) != SLOT_NONE) {
+            if (follow_retry_blocker(fsm, job_at(&fsm->jobs, slot)) != SLOT_NONE) {
                 /* Skip the job, because another job holds its unique key. */
                 dead_scan_advance(&scan, slot);
                 continue;

@@ -135,6 +135,10 @@ SLICE_FIELD(32)
 void put_field_group_filter(struct buffer *to, const struct slice *field);
 #define get_field_group_filter(from, field) (void)(field)
 
+/* The task of QUERY_HOLDER follows the same rules. */
+void put_field_task_filter(struct buffer *to, const struct slice *field);
+#define get_field_task_filter(from, field) (void)(field)
+
 /* The flags of QUERY_FIND share a u8. */
 static inline void put_field_find_flags(struct buffer *to, const struct query_search *field)
 {

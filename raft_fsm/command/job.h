@@ -140,7 +140,7 @@ uint32_t kth_job_tags(const struct kth_job *job, struct kth_bytes tags_out[KTH_J
 /* Returns the metadata of @job. The size is 0 if the job has no metadata. */
 struct kth_bytes kth_job_meta(const struct kth_job *job);
 
-/* How long a job holds its unique key. Only one job at a time can hold a given key. */
+/* How long a job holds its unique key. Only one job of a task can hold a given key. */
 enum kth_unique_until {
     KTH_UNIQUE_START = 1, /* Until the job is claimed. */
     KTH_UNIQUE_DONE = 2,  /* Until the job is completed, cancelled or discarded. */

@@ -93,6 +93,15 @@ void job_export_estimate(struct job_export *export)
     export->waits_for = state == KTH_JOB_SCHEDULED ? all_dependencies(export) : 0;
 }
 
+bool job_export_is_follower(const struct job_export *export)
+{
+    struct job_unique unique;
+    struct kth_id batch;
+    return export->job.state == KTH_JOB_SCHEDULED && export->job.token == 0 && !export->holds_key &&
+           job_unique_find(options_of(export), &unique) &&
+           job_batch_find(options_of(export), &batch);
+}
+
 enum kth_status job_export_decode(struct slice record, struct job_export *export_out)
 {
     struct job_export export = {.content_hash = 0};
@@ -100,7 +109,10 @@ enum kth_status job_export_decode(struct slice record, struct job_export *export
     uint8_t before = 0;
     enum kth_status status = job_record_read(record, JOB_EXPORT_VERSION, &export.job, &extras);
     if (status != KTH_OK) return status;
-    if (job_is_hidden(&export.job)) return KTH_ERR_FORMAT;
+    struct job_follows follows;
+    if (job_is_hidden(&export.job) || job_follows_find(options_of(&export), &follows)) {
+        return KTH_ERR_FORMAT;
+    }
     export.version = job_record_version(record);
     while (reader_left(&extras) > 0) {
         uint8_t kind = read_u8(&extras);

@@ -13,6 +13,7 @@ void dependency_table_init(struct dependency_table *table)
     hash_index_init(&table->by_upstream);
     hash_index_init(&table->by_dependent);
     timer_heap_init(&table->ready, &table->group_side, 0);
+    table->followers = 0;
 }
 
 void dependency_table_release(struct dependency_table *table)
@@ -57,8 +58,9 @@ static uint32_t group_make(struct dependency_table *table, uint32_t upstream)
     uint32_t slot = pages_take_slot(&table->groups);
     struct dependency_group *group = pages_edit(&table->groups, slot);
     group->upstream = upstream;
-    slot_list_init(&group->list[0]);
-    slot_list_init(&group->list[1]);
+    for (size_t i = 0; i < DEPENDENTS_LISTS; i++) {
+        slot_list_init(&group->list[i]);
+    }
     chunks_ensure(&table->group_side, slot);
     hash_index_insert(&table->by_upstream, slot_hash(upstream - 1), slot);
     return slot;
@@ -74,8 +76,9 @@ void dependency_table_add(struct dependency_table *table, const struct dependenc
     record->group = at;
     chunks_ensure(&table->edge_links, slot);
     struct dependency_group *group = pages_edit(&table->groups, at);
-    slot_list_append(&group->list[edge->awaits_retry], dependency_edge_links(table), slot);
-    group->count[edge->awaits_retry]++;
+    slot_list_append(&group->list[edge->list], dependency_edge_links(table), slot);
+    group->count[edge->list]++;
+    if (edge->list == DEPENDENTS_FOLLOWERS) table->followers++;
     hash_index_insert(&table->by_dependent, slot_hash(edge->dependent), slot);
 }
 
@@ -84,11 +87,14 @@ void dependency_table_remove(struct dependency_table *table, uint32_t slot)
     const struct dependency_edge *edge = dependency_edge_at(table, slot);
     uint32_t at = edge->group;
     struct dependency_group *group = pages_edit(&table->groups, at);
-    slot_list_remove(&group->list[edge->awaits_retry], dependency_edge_links(table), slot);
-    group->count[edge->awaits_retry]--;
+    slot_list_remove(&group->list[edge->list], dependency_edge_links(table), slot);
+    group->count[edge->list]--;
+    if (edge->list == DEPENDENTS_FOLLOWERS) table->followers--;
     hash_index_remove(&table->by_dependent, slot_hash(edge->dependent), slot);
     pages_free_slot(&table->edges, slot);
-    if (group->count[0] + group->count[1] > 0) return;
+    for (size_t i = 0; i < DEPENDENTS_LISTS; i++) {
+        if (group->count[i] > 0) return;
+    }
     dependency_table_ready(table, at, 0, false);
     hash_index_remove(&table->by_upstream, slot_hash(group->upstream - 1), at);
     pages_free_slot(&table->groups, at);

@@ -5,6 +5,9 @@
 #include "raft_fsm/command/types/dump_commands.h"
 #include "raft_fsm/job/job_history.h"
 
+#define DUPLICATE_OF       "duplicate of job "
+#define DUPLICATE_OF_BYTES (sizeof(DUPLICATE_OF) - 1)
+
 /* A job's errors while they are edited. The reasons may point into the job's blob. */
 struct error_list {
     struct kth_job_error at[KTH_ERRORS_MAX + 1];
@@ -174,4 +177,33 @@ bool job_is_held(const struct job *job)
     const struct job_error error = job_errors_last(job);
     return event->event == KTH_EVENT_CANCELLED && event->at_ms == error.at_ms &&
            slice_equal(error.reason, slice_text(IMPORT_ERROR_HELD));
+}
+
+bool job_is_replaced(const struct job *job)
+{
+    struct kth_id holder;
+    if (job->state != KTH_JOB_CANCELLED) return false;
+    if (job->kept.cancelled_as == JOB_CLASS_HISTORY) return !job_is_duplicate(job, &holder);
+    return slice_equal(job_errors_last(job).reason, slice_text(JOB_ERROR_REPLACED));
+}
+
+void job_errors_add_duplicate(struct job *job, struct cow *cow, uint64_t at_ms,
+                              const struct kth_id *holder)
+{
+    char reason[DUPLICATE_OF_BYTES + KTH_ID_TEXT_SIZE] = DUPLICATE_OF;
+    kth_id_format(holder, reason + DUPLICATE_OF_BYTES);
+    job_errors_add(job, cow, at_ms, 0, slice_text(reason));
+}
+
+bool job_is_duplicate(const struct job *job, struct kth_id *holder_out)
+{
+    char id[KTH_ID_TEXT_SIZE] = "";
+    if (job->state != KTH_JOB_CANCELLED || job->token != 0 || job->history_total != 1) return false;
+    const struct slice reason = job_errors_last(job).reason;
+    if (reason.size != DUPLICATE_OF_BYTES + sizeof(id) - 1 ||
+        memcmp(reason.data, DUPLICATE_OF, DUPLICATE_OF_BYTES) != 0) {
+        return false;
+    }
+    memcpy(id, reason.data + DUPLICATE_OF_BYTES, sizeof(id) - 1);
+    return kth_id_parse(id, holder_out);
 }

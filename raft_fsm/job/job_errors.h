@@ -39,6 +39,20 @@ struct job_error job_errors_last(const struct job *job);
  * has not been retried since. */
 bool job_is_held(const struct job *job);
 
+/* The error with which a dump marks a replaced job. */
+#define JOB_ERROR_REPLACED "replaced by a newer job"
+
+/* Returns true if a newer job with the same unique key has cancelled @job. */
+bool job_is_replaced(const struct job *job);
+
+/* Appends the error that makes a cancelled job a duplicate of the job @holder. */
+void job_errors_add_duplicate(struct job *job, struct cow *cow, uint64_t at_ms,
+                              const struct kth_id *holder);
+
+/* Returns true if @job was cancelled as a duplicate and has never been retried. Then sets
+ * *@holder_out to the job that held the unique key. */
+bool job_is_duplicate(const struct job *job, struct kth_id *holder_out);
+
 /* Fills in the errors of @view. The reasons point into the job's blob. */
 void job_errors_view(const struct job *job, struct kth_job *view);
 

@@ -7,6 +7,7 @@ bool tombstone_find(const struct fsm *fsm, const struct kth_id *id, struct tombs
     const struct tombstone *found = tombstone_table_find(&fsm->tombstones, id);
     if (found != NULL) {
         *found_out = *found;
+        if (found->is_duplicate != 0) found_out->content_hash = found_out->token = 0;
         return true;
     }
     uint32_t slot = job_table_find(&fsm->jobs, id);
@@ -66,10 +67,14 @@ const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone 
     const char *why = tombstone_invalid_reason(tombstone);
     if (why != NULL) return why;
     if (!fsm_has(fsm, FEATURE_TOMBSTONES)) return "a tombstone exists below feature level 2";
-    if (tombstone->end > JOB_END_LAST || (tombstone->token == 0) != (tombstone->end == 0)) {
+    if (tombstone->is_duplicate != 0 && !fsm_has(fsm, FEATURE_FOLLOWERS)) {
+        return "a duplicate has a tombstone below feature level 10";
+    }
+    uint64_t token = tombstone->is_duplicate != 0 ? 0 : tombstone->token;
+    if (tombstone->end > JOB_END_LAST || (token == 0) != (tombstone->end == 0)) {
         return "a tombstone has an invalid lease end reason";
     }
-    if (tombstone->token > fsm->core.token || tombstone->removed_ms > fsm->core.lease_ms) {
+    if (token > fsm->core.token || tombstone->removed_ms > fsm->core.lease_ms) {
         return "a tombstone has a future lease token or removal time";
     }
     if (tombstone->queue_ref != 0 && !may_record_queue(fsm, tombstone->queue_ref - 1)) {
@@ -99,6 +104,21 @@ void transition_tombstone_add(struct fsm *fsm, const struct job *job)
         .state = job->state,
         .end = job->end,
         .queue_ref = may_record_queue(fsm, job->queue) ? job->queue + 1 : 0,
+    };
+    transition_tombstone_restore(fsm, &tombstone);
+    fsm_step(fsm, 1);
+}
+
+void transition_tombstone_duplicate(struct fsm *fsm, const struct kth_id *id, uint32_t queue,
+                                    const struct kth_id *holder)
+{
+    const struct tombstone tombstone = {
+        .id = *id,
+        .holder = *holder,
+        .removed_ms = fsm->core.lease_ms,
+        .state = KTH_JOB_CANCELLED,
+        .is_duplicate = 1,
+        .queue_ref = may_record_queue(fsm, queue) ? queue + 1 : 0,
     };
     transition_tombstone_restore(fsm, &tombstone);
     fsm_step(fsm, 1);

@@ -39,4 +39,9 @@ const char *tombstone_state_error(const struct fsm *fsm, const struct tombstone 
 /* Adds a restored tombstone. Call in order of removal. */
 void transition_tombstone_restore(struct fsm *fsm, const struct tombstone *tombstone);
 
+/* Remembers that the relayed job with the unknown @id, which was meant for @queue, is a duplicate of
+ * @holder. Its dependents can then wait for the holder. */
+void transition_tombstone_duplicate(struct fsm *fsm, const struct kth_id *id, uint32_t queue,
+                                    const struct kth_id *holder);
+
 #endif

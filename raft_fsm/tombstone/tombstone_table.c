@@ -56,11 +56,11 @@ uint64_t tombstone_hash(const struct tombstone *tombstone)
 
 const char *tombstone_invalid_reason(const struct tombstone *tombstone)
 {
-    static const uint8_t zero[sizeof(tombstone->zero)];
     bool ended = tombstone->state >= KTH_JOB_COMPLETED && tombstone->state <= KTH_JOB_DISCARDED;
     if (kth_id_is_zero(&tombstone->id)) return "a removed job has no id";
     if (!ended) return "a removed job had not finished";
     if (tombstone->removed_ms > KTH_TIME_MS_MAX) return "a job was removed after the year 9999";
-    if (memcmp(tombstone->zero, zero, sizeof(zero)) != 0) return "a tombstone has nonzero padding";
+    if (tombstone->zero != 0 || tombstone->is_duplicate > 1)
+        return "a tombstone has nonzero padding";
     return NULL;
 }

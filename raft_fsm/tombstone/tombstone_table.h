@@ -16,12 +16,18 @@
 
 struct tombstone {
     struct kth_id id;
-    uint64_t content_hash; /* Used to recognize a repeated enqueue. */
-    uint64_t token;        /* The last lease token, or 0 if the job was never claimed. */
-    uint64_t removed_ms;   /* When the job was removed, on the lease clock, which never jumps. */
-    uint8_t state;         /* The job's final state. */
-    uint8_t end;           /* What ended the last lease (enum job_end). */
-    uint8_t zero[2];
+    union {
+        struct {
+            uint64_t content_hash; /* Used to recognize a repeated enqueue. */
+            uint64_t token;        /* The last lease token, or 0 if the job was never claimed. */
+        };
+        struct kth_id holder; /* With `is_duplicate`, the job that held the unique key. */
+    };
+    uint64_t removed_ms;  /* When the job was removed, on the lease clock, which never jumps. */
+    uint8_t state;        /* The job's final state. */
+    uint8_t end;          /* What ended the last lease (enum job_end). */
+    uint8_t is_duplicate; /* Since feature level 10: 1 for a relayed job that was never stored. */
+    uint8_t zero;
     /* Since feature level 4: the number of the job's queue plus 1, or 0 if it was not recorded. */
     uint32_t queue_ref;
 };

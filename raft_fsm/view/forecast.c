@@ -69,7 +69,7 @@ static void report_dependents(struct forecast *forecast, uint32_t slot)
     if (!transition_dependency_has(fsm, slot)) return;
     const struct dependency_group *group =
         dependency_group_at(graph, dependency_table_group(graph, slot));
-    for (size_t list = 0; list < 2; list++) {
+    for (size_t list = 0; list < DEPENDENTS_FOLLOWERS; list++) {
         uint32_t edge = group->list[list].first;
         for (; edge != SLOT_NONE && forecast->dependents_left > 0; forecast->dependents_left--) {
             const struct job *job = job_at(&fsm->jobs, dependency_edge_at(graph, edge)->dependent);

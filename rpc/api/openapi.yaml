@@ -576,12 +576,13 @@ paths:
       description: |
         Requires any permission on the job's queue. A user who may only enqueue does not get the job's arguments and options.
 
-        Teams can hold the same key independently. Without `queue`, a user with an `enqueue` permission finds only jobs that were
+        Tasks and teams can hold the same key independently. Without `queue`, a user with an `enqueue` permission finds only jobs that were
         enqueued within that permission. If several jobs match, a user who may enqueue to all queues gets the holder in the shared
         namespace. Otherwise the response has the oldest job.
       parameters:
         - {name: key, in: query, required: true, description: The exact unique key, example: album-7, schema: {type: string}}
         - {name: queue, in: query, description: Only a job in this queue, schema: {type: string}}
+        - {name: worker, in: query, description: Only a job of this task, schema: {type: string}}
         - {$ref: '#/components/parameters/Payloads'}
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -2839,8 +2840,9 @@ components:
         unique_key:
           type: string
           description: |
-            A key of up to 255 bytes. While a job holds this key, a new job with the same key is rejected with 409 `duplicate`. The
-            error's `holder` is the id of the existing job
+            A key of up to 255 bytes. While a job holds this key, a new job of the same task with the same key gets 409 `duplicate`.
+            The error's `holder` is the id of the existing job. Such a job is not stored, unless it is a batch's member, which waits
+            for a holder outside its batch
         unique_until:
           description: |
             How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed

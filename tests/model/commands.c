@@ -741,6 +741,9 @@ void commands_entry(struct commands *commands, const struct model *model, struct
             command_encode_level(entry, &(struct command_level){.level = commands->level});
         } else if (commands->crashes_often && percent(commands, 50)) {
             put_crash(commands, model, entry);
+        } else if (commands->contests_keys && percent(commands, 50)) {
+            const struct slice queue = some_queue(commands);
+            commands_put_key(commands, model, numbered_id(++commands->ids, 1), queue, entry);
         } else if (commands->redrives_often && percent(commands, 20)) {
             put_redrive(commands, model, entry);
         } else {

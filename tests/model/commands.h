@@ -18,7 +18,8 @@ struct commands {
     unsigned grouped_percent; /* The share of new jobs that have a group. */
     bool crashes_often;       /* Half of the commands are claims and crashes. */
     bool redrives_often;      /* Holders of ordered groups are soon redriven. */
-    struct buffer last;       /* a command that may be sent once more */
+    bool contests_keys; /* Half of the commands concern a few unique keys and their holders. */
+    struct buffer last; /* a command that may be sent once more */
 };
 
 void commands_init(struct commands *commands, uint64_t seed);
@@ -29,6 +30,10 @@ void commands_entry(struct commands *commands, const struct model *model, struct
 
 /* Appends a command about a schedule. */
 void commands_put_schedule(struct commands *commands, const struct model *model, struct buffer *to);
+
+/* Appends a command that contests a unique key, or ends a holder. New jobs get @id and @queue. */
+void commands_put_key(struct commands *commands, const struct model *model, struct kth_id id,
+                      struct slice queue, struct buffer *to);
 
 /* The same about a user. */
 void commands_put_user(struct commands *commands, struct buffer *to);

@@ -117,17 +117,21 @@ void model_note(struct model *model, struct model_job *job, uint8_t event, uint8
     };
 }
 
+void model_drop_oldest_error(struct model_job *job)
+{
+    struct kth_job *view = &job->view;
+    view->errors_dropped++;
+    view->error_count--;
+    for (unsigned i = 0; i < view->error_count; i++) {
+        view->errors[i] = view->errors[i + 1];
+        job->workers[i] = job->workers[i + 1];
+    }
+}
+
 static void add_error(struct model *model, struct model_job *job, struct slice reason)
 {
     struct kth_job *view = &job->view;
-    if (view->error_count == KTH_JOB_ERRORS_MAX) {
-        view->errors_dropped++;
-        view->error_count--;
-        for (unsigned i = 0; i < view->error_count; i++) {
-            view->errors[i] = view->errors[i + 1];
-            job->workers[i] = job->workers[i + 1];
-        }
-    }
+    if (view->error_count == KTH_JOB_ERRORS_MAX) model_drop_oldest_error(job);
     for (unsigned i = 0; i < view->error_count && model->level >= 4; i++) {
         struct kth_bytes *old = &view->errors[i].reason;
         old->size = text_cut(model_slice(*old), KTH_REASON_OLD_MAX);
@@ -170,7 +174,10 @@ void model_move(struct model *model, struct model_job *job, uint8_t event, uint8
 {
     uint8_t from = job->view.state;
     model_note(model, job, event, to, who);
-    if (to != KTH_JOB_SCHEDULED) job->waits = 0;
+    if (to != KTH_JOB_SCHEDULED) {
+        job->waits = 0;
+        job->follows = NULL;
+    }
     if (to != KTH_JOB_RETRYABLE) job->postponed_ms = 0;
     job->view.state = to;
     bool is_undo = model->level >= 6 && to == KTH_JOB_CANCELLED;

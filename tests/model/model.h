@@ -81,8 +81,13 @@ struct model_job {
     bool is_prefetched;    /* These flags describe the latest lease. */
     bool is_isolated;
     bool is_receive;
-    bool is_cancelling;                          /* The cancel of its batch covers the job. */
-    bool has_explicit_limit;                     /* Its queue had set 20 attempts. */
+    bool is_cancelling;         /* The cancel of its batch covers the job. */
+    bool has_explicit_limit;    /* Its queue had set 20 attempts. */
+    struct model_job *follows;  /* The holder of its key that it waits for, or NULL. */
+    bool is_restart;            /* That holder was already being cancelled. */
+    bool is_replaced;           /* A newer job with its key has cancelled it. */
+    bool is_dropped;            /* A relayed duplicate that has left only a tombstone. */
+    struct kth_id duplicate_of; /* The holder, if it was cancelled or dropped as a duplicate. */
     struct error_worker workers[KTH_ERRORS_MAX]; /* One for each error. */
 };
 
@@ -159,7 +164,9 @@ struct model {
     unsigned *event_queues;   /* ...and stand here, by their places */
     uint64_t event_count;
     struct fsm_options options;
-    bool limits_waiting; /* The job that is being enqueued comes from a client. */
+    bool limits_waiting;           /* The job that is being enqueued comes from a client. */
+    const struct model_job *adder; /* The running job that is enqueueing, or NULL. */
+    struct kth_id holder;          /* The holder that the latest KTH_ERR_DUPLICATE names. */
     uint32_t level;
     uint64_t payload_max;
     uint64_t payload_space; /* What the disks can hold, or 0 for plenty. */

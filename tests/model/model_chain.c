@@ -42,6 +42,8 @@ bool model_chain_has(const struct model *model, const struct kth_id *id)
     for (unsigned i = 0; i < model->job_count; i++) {
         struct job_after after;
         uint64_t waits = model->jobs[i]->waits;
+        const struct model_job *followed = model->jobs[i]->follows;
+        if (followed != NULL && kth_id_equal(&followed->view.id, id)) return true;
         if (waits == 0 || !job_after_find(model_slice(model->jobs[i]->view.options), &after)) {
             continue;
         }
@@ -141,17 +143,40 @@ uint64_t model_chain_unfinished(const struct model *model, const struct model_jo
     return unfinished;
 }
 
+/* Returns the next follower to settle, or NULL. The followers of a job come before its dependents. */
+static struct model_job *next_follower(const struct model *model)
+{
+    struct model_job *next = NULL;
+    struct turn turn;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->follows == NULL || !model_follow_has_ended(model, job->follows)) continue;
+        bool is_earlier = next == NULL || (job->follows == next->follows
+                                               ? waits_since(job) < waits_since(next)
+                                               : job->follows->view.seq < next->follows->view.seq);
+        if (is_earlier) next = job;
+    }
+    if (next == NULL || !next_turn(model, NULL, &turn)) return next;
+    return next->follows->view.seq <= turn.first->view.seq ? next : NULL;
+}
+
 bool model_chain_ready(const struct model *model)
 {
     struct turn turn;
-    return next_turn(model, NULL, &turn);
+    return next_turn(model, NULL, &turn) || next_follower(model) != NULL;
 }
 
 uint32_t model_chain_work(struct model *model, uint32_t work)
 {
     struct turn turn;
     uint32_t moved = 0;
-    for (; moved < work && next_turn(model, NULL, &turn); moved++) {
+    for (; moved < work; moved++) {
+        struct model_job *follower = next_follower(model);
+        if (follower != NULL) {
+            model_follow_settle(model, follower);
+            continue;
+        }
+        if (!next_turn(model, NULL, &turn)) break;
         struct model_job *job = turn.second;
         if (verdict_of(turn.first) != VERDICT_DONE && turn.failed != JOB_AFTER_RUN) {
             model_move(model, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
@@ -160,13 +185,7 @@ uint32_t model_chain_work(struct model *model, uint32_t work)
             continue;
         }
         job->waits &= ~((uint64_t)1 << turn.place);
-        if (job->waits != 0) continue;
-        if (job->view.available_at_ms <= model->wall_ms) {
-            job->view.available_at_ms = model->wall_ms;
-            model_move(model, job, KTH_EVENT_DUE, KTH_JOB_AVAILABLE, 0);
-        } else {
-            job->order = ++model->order;
-        }
+        if (!model_waits(job)) model_end_wait(model, job);
     }
     return moved;
 }

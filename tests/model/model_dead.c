@@ -54,7 +54,7 @@ void model_dead(struct model *model, const struct command_dead *dead, struct buf
     struct model_job *job = model_dead_next(model, &dead->filter, 0);
     while (job != NULL && job->order <= result.order_max && result.done < dead->limit) {
         uint64_t order = job->order;
-        bool stays = dead->action == DEAD_RETRY && model_key_rival(model, job) != NULL;
+        bool stays = dead->action == DEAD_RETRY && model_retry_is_blocked(model, job);
         if (dead->action == DEAD_DELETE) {
             model_remove(model, job);
         } else if (!stays) {

@@ -17,6 +17,12 @@ static void forget_end(struct model_job *job)
 void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts, bool is_strict)
 {
     if (is_finished(job)) {
+        struct model_job *holder = model_key_rival(model, job);
+        job->follows = holder == NULL ? NULL : model_follow_target(model, job, holder);
+        job->is_restart = job->follows != NULL && model_key_is_stopping(model, job->follows);
+        if (job->follows == NULL) model_key_regain(model, job);
+        job->is_replaced = false;
+        job->duplicate_of = (struct kth_id){{0}};
         if (!keep_attempts) job->view.attempts = 0;
         job->started = false;
         model_remove_option(model, job, JOB_OPTION_EXPIRY);
@@ -26,7 +32,7 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
     job->crashes = 0;
     forget_end(job);
     job->due = false;
-    bool waits = job->waits != 0;
+    bool waits = model_waits(job);
     if (waits) job->retry_seq = ++model->seq;
     job->view.available_at_ms = waits ? 0 : model->wall_ms;
     model_move(model, job, KTH_EVENT_RETRIED, waits ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
@@ -43,7 +49,9 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
     } else if (job->view.state == KTH_JOB_COMPLETED || job->view.state == KTH_JOB_SCHEDULED) {
         bool is_repeat = job->view.history[job->view.history_count - 1].event == KTH_EVENT_RETRIED;
         if (!is_repeat) status = KTH_ERR_STATE;
-    } else if (model_key_rival(model, job) != NULL) {
+    } else if (model->level >= 10 && job->is_replaced && job->kept.cancelled_as == CLASS_HISTORY) {
+        status = KTH_ERR_STATE;
+    } else if (model_retry_is_blocked(model, job)) {
         status = KTH_ERR_DUPLICATE;
     } else if (job->view.state != KTH_JOB_AVAILABLE) {
         model_retry_job(model, job, (retry->flags & RETRY_KEEP_ATTEMPTS) != 0, retry->is_strict);
@@ -118,7 +126,7 @@ static void change_schedule(const struct model *model, struct model_job *job, ui
                             uint8_t *to)
 {
     bool later = at_ms > model->wall_ms;
-    if (job->waits != 0) {
+    if (model_waits(job)) {
         job->view.scheduled_at_ms = job->view.available_at_ms = later ? at_ms : 0;
         return;
     }
@@ -140,7 +148,7 @@ static void change_job(struct model *model, struct model_job *job,
     if ((change->mask & CHANGE_QUEUE) != 0) queue = model_queue_make(model, change->queue)->name;
     if ((change->mask & CHANGE_PRIORITY) != 0) priority = change->priority;
     if ((change->mask & CHANGE_SCHEDULE) != 0) {
-        bool as_early = job->waits != 0 ? job->view.available_at_ms == 0 : model_claimable(job);
+        bool as_early = model_waits(job) ? job->view.available_at_ms == 0 : model_claimable(job);
         other_time = change->schedule_at_ms <= model->wall_ms
                          ? !as_early
                          : job->view.scheduled_at_ms != change->schedule_at_ms ||

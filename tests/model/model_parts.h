@@ -26,6 +26,8 @@ void model_note(struct model *model, struct model_job *job, uint8_t event, uint8
 void model_move(struct model *model, struct model_job *job, uint8_t event, uint8_t to,
                 uint64_t who);
 
+void model_drop_oldest_error(struct model_job *job);
+
 /* Ends the lease of an executing job; nothing else. */
 void model_lease_end(struct model_job *job, enum model_verb verb);
 
@@ -90,12 +92,55 @@ struct model_job *model_dead_next(const struct model *model, const struct dead_f
                                   uint64_t after);
 void model_dead(struct model *model, const struct command_dead *dead, struct buffer *results);
 
-/* model_keys.c: the job that holds the unique key which @options ask for; NULL: nobody. */
-struct model_job *model_key_holder(const struct model *model, struct slice options,
-                                   struct slice queue);
+/* model_keys.c: returns the job that holds the unique key of @spec, or NULL. */
+struct model_job *model_key_holder(const struct model *model, const struct job_spec *spec);
+struct model_job *model_key_holder_for(const struct model *model, const struct model_job *job);
 
 /* The one that a retry of @job, which has finished, would have to share its key with; NULL: none. */
 struct model_job *model_key_rival(const struct model *model, const struct model_job *job);
+
+/* Gives @job its key, which any earlier job with a timed key loses. */
+void model_key_take(const struct model *model, struct model_job *job);
+/* Gives the key back to a finished job that is being retried. */
+void model_key_regain(const struct model *model, struct model_job *job);
+bool model_key_is_timed(const struct model_job *job);
+/* Return true if @holder gives up its key now, or when its attempt has ended. */
+bool model_key_yields(const struct model *model, const struct model_job *holder);
+bool model_key_is_stopping(const struct model *model, const struct model_job *holder);
+/* Takes the key from @holder, and cancels the job unless it has finished. */
+void model_key_replace(struct model *model, struct model_job *holder);
+
+/* What a unique key means for a new job. */
+struct model_ruling {
+    struct model_job *duplicates;
+    struct model_job *displaces; /* That job loses its key. */
+    bool cancels;                /* That job is also cancelled. */
+    struct model_job *follows;
+    bool is_restart;
+};
+struct model_ruling model_key_ruling(const struct model *model, const struct job_spec *spec);
+
+/* model_follow.c: jobs that wait for the holder of their key. */
+static inline bool model_waits(const struct model_job *job)
+{
+    return job->waits != 0 || job->follows != NULL;
+}
+/* Returns the restart that waits for @holder, or NULL. */
+struct model_job *model_restart_of(const struct model *model, const struct model_job *holder);
+/* Returns the job that @job must follow if @holder has its key, or NULL if that could deadlock. */
+struct model_job *model_follow_target(struct model *model, const struct model_job *job,
+                                      struct model_job *holder);
+/* Returns true if a holder prevents the retry of @job. */
+bool model_retry_is_blocked(struct model *model, const struct model_job *job);
+bool model_follow_has_ended(const struct model *model, const struct model_job *holder);
+void model_follow_settle(struct model *model, struct model_job *job);
+/* Makes a job that waits for no other job available, unless its run time is in the future. */
+void model_end_wait(struct model *model, struct model_job *job);
+/* Adds the error that names @holder to a job that is cancelled as a duplicate. */
+void model_mark_duplicate(struct model *model, struct model_job *job,
+                          const struct model_job *holder);
+/* Returns @options with the dependencies on relayed duplicates changed to their holders. */
+struct slice model_await_holders(struct model *model, struct slice options);
 
 /* A waiting job that nobody works on is cancelled. */
 void model_cancel(struct model *model, struct model_job *job);

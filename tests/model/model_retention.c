@@ -74,7 +74,8 @@ static uint64_t pin_end(const struct model *model, const struct model_job *job,
 
 bool model_holds_timed_key(const struct model *model, const struct model_job *job)
 {
-    return !job->displaced && pin_end(model, job, CLASS_KEY) > model->wall_ms;
+    return !job->displaced && pin_end(model, job, CLASS_KEY) > model->wall_ms &&
+           !model_key_yields(model, job);
 }
 
 static enum model_class classify(const struct model *model, const struct model_job *job)

@@ -29,7 +29,7 @@ static struct model_session *expired_session(const struct model *model)
 
 static bool waits(const struct model_job *job)
 {
-    if (job->gone || job->waits != 0) return false;
+    if (job->gone || model_waits(job)) return false;
     return job->view.state == KTH_JOB_SCHEDULED ||
            (job->view.state == KTH_JOB_RETRYABLE && !job->due);
 }

@@ -158,6 +158,7 @@ static void agree(const struct options *options)
     commands_init(&run.commands, options->seed);
     run.commands.crashes_often = options->seed % 10 == 4;
     run.commands.redrives_often = options->seed % 10 >= 8;
+    run.commands.contests_keys = options->seed % 10 == 5 || options->seed % 10 == 6;
     buffer_init(&results, 64u << 20);
     buffer_init(&expected, 64u << 20);
     for (uint64_t i = 0; i < options->steps; i++) {
@@ -205,8 +206,9 @@ static void the_state_machine_and_the_model_agree(void **state)
 
 int main(int argc, char **argv)
 {
-    static struct options fixed[] = {{1, 3000},  {2, 3000},          {17, 3000}, {20240601, 3000},
-                                     {34, 3000}, {3125518202, 3000}, {38, 3000}};
+    static struct options fixed[] = {{1, 3000},        {2, 3000},  {17, 3000},
+                                     {20240601, 3000}, {34, 3000}, {3125518202, 3000},
+                                     {38, 3000},       {5, 3000},  {16, 3000}};
     static struct options given;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[0]),
@@ -216,6 +218,8 @@ int main(int argc, char **argv)
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[4]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[5]),
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[6]),
+        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[7]),
+        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[8]),
     };
     const struct CMUnitTest one[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &given),

@@ -474,24 +474,6 @@ static void expect_pause(struct world *world, struct words *words)
     buffer_release(&answer);
 }
 
-/* Checks the warning about unique keys since the previous check. */
-static void expect_warning(struct world *world, struct words *words)
-{
-    if (world->fsm == NULL) blame("nothing was applied yet");
-    const struct fsm_key_warning warning = fsm_take_key_warning(world->fsm);
-    if (words_take_flag(words, "none")) {
-        if (warning.count != 0) blame("the warning is '%s'", warning.text);
-    } else {
-        const char *job = words_next(words, "the job");
-        if (warning.count != 1) blame("there are %" PRIu64 " warnings", warning.count);
-        if (strcmp(world_name_of(world, &warning.job), job) != 0)
-            blame("the warning names another job");
-        if (strstr(warning.text, words_next(words, "the text")) == NULL)
-            blame("the warning is '%s'", warning.text);
-    }
-    words_end(words);
-}
-
 void check_expect(struct world *world, struct words *words)
 {
     const char *what = words_next(words, "what to expect");
@@ -522,8 +504,6 @@ void check_expect(struct world *world, struct words *words)
         expect_before(world, words);
     } else if (strcmp(what, "schedule") == 0) {
         expect_schedule(world, words);
-    } else if (strcmp(what, "warning") == 0) {
-        expect_warning(world, words);
     } else if (strcmp(what, "user") == 0) {
         expect_user(world, words);
     } else if (strcmp(what, "job") == 0) {

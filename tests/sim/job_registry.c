@@ -182,6 +182,7 @@ void book_job_options(const struct book *book, struct book_job *job)
         const struct job_expiry later = {.in_ms = job->expires_in_ms};
         job_expiry_put(&bytes, job->expires_in_ms < 1000 ? &past : &later);
     }
+    if (job->called_ms != 0) job_called_at_put(&bytes, job->called_ms);
     KTH_ASSERT(!bytes.failed);
     if (bytes.size > 0) memcpy(job->options, bytes.data, bytes.size);
     job->options_size = bytes.size;
@@ -209,7 +210,7 @@ void book_spec(const struct book_job *job, struct job_spec *spec_out)
     *spec_out = (struct job_spec){
         .id = job->id,
         .queue = book_queue_name(job->queue),
-        .worker = slice_text("work"),
+        .worker = slice_text(job->is_other_task ? "other" : "work"),
         .args = slice_of(args + job->args_begin, job->args_size),
         .priority = job->priority,
         .max_attempts = job->max_attempts,

@@ -25,7 +25,7 @@
 #define BOOK_KEYS_MAX      6u
 #define BOOK_AFTER_MAX     3u
 #define BOOK_BATCHES_MAX   512u
-#define BOOK_OPTIONS_MAX   176u
+#define BOOK_OPTIONS_MAX   192u
 #define BOOK_BUCKETS       1024u
 
 struct fact;
@@ -74,6 +74,8 @@ struct book_job {
     uint8_t key_until;
     bool key_replace;
     uint64_t key_span_ms;
+    bool is_other_task;             /* Its task differs from the usual one, so its key does too. */
+    uint64_t called_ms;             /* The call time of a relayed job, or 0. */
     uint32_t batch;                 /* that it is a member of, from 1; 0: none */
     uint32_t after[BOOK_AFTER_MAX]; /* jobs that it waits for */
     uint8_t after_count;

@@ -164,9 +164,11 @@ static bool holder_find(struct kth_client *client, const struct kth_job *origina
     struct kth_unique unique;
     struct kth_job holder;
     if (!kth_job_unique(original, &unique) || !unique.replace) return false;
-    const struct query_holder query = {.key = slice_of(unique.key.data, unique.key.size),
-                                       .queue =
-                                           slice_of(original->queue.data, original->queue.size)};
+    const struct query_holder query = {
+        .key = slice_of(unique.key.data, unique.key.size),
+        .queue = slice_of(original->queue.data, original->queue.size),
+        .task = slice_of(original->worker.data, original->worker.size),
+    };
     client_query(client, &call);
     command_encode_query_holder(&call.command, &query);
     bool is_found = job_fetch(client, &call, &holder) && holder.state < KTH_JOB_COMPLETED;

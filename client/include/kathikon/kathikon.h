@@ -170,17 +170,19 @@ struct kth_new_job {
     size_t tag_count;
     const void *meta; /* Arbitrary bytes. */
     size_t meta_size; /* At most 4 KiB. */
-    /* Only one job in the cluster can hold a unique key at a time. At most 255 bytes. NULL:
-     * none. */
+    /* Only one job of a task can hold a unique key at a time. A holder that is discarded, cancelled
+     * or in a dead-letter queue yields the key, unless the key is timed and the holder has a
+     * checkpoint. At most 255 bytes. NULL: none. */
     const char *unique_key;
     /* How long the job holds its unique key if unique_until is KTH_UNIQUE_SPAN. Removing the job
      * frees the key early. */
     uint64_t unique_ms;
     int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
     /* If another job holds the unique key, cancel that job and enqueue this job instead. Applies
-     * only if the other job is in the same queue and was never claimed. The other job must not be
-     * listed in `after`. A job that was claimed and then retried manually gives up a
-     * KTH_UNIQUE_START key instead, and both jobs run. */
+     * only if the other job is in the same queue, and either was never claimed or is retryable with
+     * a KTH_UNIQUE_DONE key and no checkpoint. The other job must not be listed in `after`. A job
+     * that was claimed and then retried manually gives up a KTH_UNIQUE_START key instead, and both
+     * jobs run. */
     bool unique_replace;
     uint8_t if_failed; /* What happens if a job in `after` fails (enum kth_if_failed). */
     /* Dependencies: up to KTH_AFTER jobs that must complete before this job can be claimed. The
@@ -212,7 +214,8 @@ KTH_API void kth_new_job_init(struct kth_new_job *job);
  * job->status then shows whether the job already existed.
  *
  * Returns KTH_ERR_CONFLICT if the id belongs to a job with different content. Returns
- * KTH_ERR_DUPLICATE and stores nothing if another job, job->holder, has the unique key. The cluster
+ * KTH_ERR_DUPLICATE if another job, job->holder, has the unique key. Nothing is stored then, except
+ * for a batch's member, which waits for a holder outside its batch. The cluster
  * can also reject the job with KTH_ERR_INVALID, KTH_ERR_LIMIT (jobs_max or waiting_max), KTH_ERR_MEMORY
  * (state_max), KTH_ERR_QUEUES or KTH_ERR_NOSPACE. After KTH_ERR_UNKNOWN, call again with the same
  * job. */
@@ -391,9 +394,9 @@ KTH_API KTH_MUST enum kth_status kth_cancel(struct kth_client *client, const str
  * finished job's attempt count is reset unless @keep_attempts is true. A job that is available, or
  * that waits after a retry, is left unchanged, so the call is idempotent.
  *
- * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it is scheduled or completed,
- * or KTH_ERR_NOT_FOUND. Returns KTH_ERR_DUPLICATE if the job had finished and another job now holds
- * its unique key. The error message names that job. */
+ * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it is scheduled, completed or
+ * replaced, or KTH_ERR_NOT_FOUND. Returns KTH_ERR_DUPLICATE if the job had finished and another job now
+ * holds its unique key. The error message names that job. */
 KTH_API KTH_MUST enum kth_status kth_retry(struct kth_client *client, const struct kth_id *id,
                                            bool keep_attempts, uint8_t *state_out);
 
@@ -908,8 +911,8 @@ KTH_API KTH_MUST enum kth_status kth_batch_open_keyed(struct kth_client *client,
  * nothing is sent, and each job gets the status KTH_ERR_EXISTS and the state 0. To detect missing
  * jobs, compare their number with the `members` from kth_batch().
  *
- * A job with the status KTH_ERR_DUPLICATE is not a member, and the batch does not wait for the job
- * that holds the unique key. Only one thread at a time may use @keyed. Since 0.4.0. */
+ * If a job gets the status KTH_ERR_DUPLICATE, the batch waits for the job that holds the unique
+ * key. Only one thread at a time may use @keyed. Since 0.4.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_enqueue(struct kth_client *client,
                                                    struct kth_keyed_batch *keyed,
                                                    struct kth_new_job *jobs, size_t count);

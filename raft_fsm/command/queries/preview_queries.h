@@ -23,7 +23,9 @@ void preview_decode(const struct query_preview *query, struct command *command_o
 struct query_holder {
     struct slice key;
     struct slice queue; /* Empty for all of the client's queues. */
+    struct slice task;  /* Empty for all tasks. Only version 2 has a task. */
 };
-#define FIELDS_query_holder(F) F(slice16, key), F(slice16, queue)
+#define FIELDS_query_holder(F) F(task_filter, task), F(slice16, key), F(slice16, queue)
+#define HOLDER_VERSION_TASK    2u
 
 #endif

@@ -1,5 +1,5 @@
-#include "raft_fsm/state/transition_import.h"
-
+/* transition_import.c - Stores a job that another cluster exported. */
+#include "raft_fsm/command/job_export.h"
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
@@ -7,6 +7,7 @@
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/state/group/transition_group.h"
 #include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_dependency.h"
 #include "raft_fsm/state/transition_event.h"
 #include "raft_fsm/state/transition_keys.h"
@@ -85,7 +86,7 @@ static void set_availability(struct job *job, const struct job_export *export, u
 {
     job->available_ms = export->job.available_at_ms;
     bool is_due = job->available_ms <= now;
-    if (export->waits_for != 0) {
+    if (export->waits_for != 0 || job_is_follower(job)) {
         job->flags |= JOB_FLAG_WAITS;
         job->waits_for = export->waits_for;
         if (is_due) job->available_ms = 0;
@@ -150,7 +151,7 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
     move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
     transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);
     move_enter(fsm, slot, job);
-    if (export->waits_for != 0) {
+    if ((job->flags & JOB_FLAG_WAITS) != 0) {
         bool all_there = transition_dependency_index(fsm, slot);
         KTH_ASSERT(all_there);
     }

@@ -146,10 +146,15 @@ is "$batch" '"\(.members) \(.completed)"' '6 1' || fail "a member cannot add to 
 pages 1 | fill import && fail 'a cancelled batch was filled'
 expect_text "$scratch/out" "batch $batch was cancelled"
 
-"$kathikon" enqueue holder --unique taken >/dev/null || fail 'enqueue'
-echo '{"worker":"page","unique_key":"taken"}' | fill twins --duplicates error && fail 'a duplicate is not an error'
-echo '{"worker":"page","unique_key":"taken"}' | fill twins >/dev/null || fail 'a duplicate is an error by default'
-expect_text "$scratch/out" 'the batch does not wait for that job'
+holder=$("$kathikon" enqueue page --unique taken --queue held) || fail 'enqueue'
+for _ in 1 2; do
+  echo '{"worker":"page","unique_key":"taken"}' | fill twins --duplicates error && fail 'a duplicate is not an error'
+  expect_text "$scratch/out" "job $holder holds the unique key"
+done
+batch=$(echo '{"worker":"page","unique_key":"taken"}' | fill twins) || fail 'a duplicate is an error by default'
+is "$batch" '"\(.state) \(.members)"' 'closed 1' || fail 'the batch does not wait for the holder'
+unless_hung "$kathikon" work --queue held --max-jobs 1 --exec true 2>"$scratch/out" || fail 'work'
+is "$batch" .state succeeded || fail 'the member has not completed with the holder'
 passed 'a batch with a key is filled once, however often the command runs'
 
 # ---- --signal-early ----

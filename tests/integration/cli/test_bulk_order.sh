@@ -183,7 +183,7 @@ quietly kathikon work --queue mixed --max-jobs 3 --exec 'xargs >>ran'
 passed 'a cleanup that was cancelled first does not overtake its group after a retry'
 
 charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
-{ kathikon cancel "$charge" && kathikon enqueue rival --queue charges --unique k; } >/dev/null || fail 'cancel'
+{ kathikon cancel "$charge" && kathikon enqueue pay --queue charges --unique k; } >/dev/null || fail 'cancel'
 post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'
 retry_where '{"state": "cancelled", "worker": "pay"}' >/dev/null || fail 'retry by filter'
 [ "$(available ships length)" = 0 ] || fail 'a job runs although its dependency was not retried'

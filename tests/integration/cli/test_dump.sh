@@ -143,7 +143,7 @@ start_node five
 "$kathikon" --token-file "$scratch/admin" --yes user set anonymous 'enqueue,manage:*' >/dev/null 2>&1 || fail 'user set anonymous'
 jq -c --arg id "$dead" 'select(.id == $id) | .state = "scheduled" | .available_at_ms = 253402300799999 | .attempts = 0' "$scratch/dump" >"$scratch/half"
 "$kathikon" cluster load "$scratch/half" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
-"$kathikon" enqueue other --unique solid >/dev/null || fail enqueue
+"$kathikon" enqueue solid --unique solid >/dev/null || fail enqueue
 "$kathikon" cluster load "$scratch/dump" 2>"$scratch/out" || fail "load: $(cat "$scratch/out")"
 expect_text "$scratch/out" '5 jobs; 1 jobs already existed, 0 finished jobs were skipped'
 expect_text "$scratch/out" 'without its unique key'

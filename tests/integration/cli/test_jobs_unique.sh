@@ -17,9 +17,10 @@ refused() {
 first=$("$kathikon" enqueue report --unique daily --tag eu --tag slow --meta 'by hand') || fail 'enqueue'
 refused 1 "job $first holds the unique key" enqueue report --unique daily
 refused 2 'unique-until' enqueue report --unique daily --unique-until never
-second=$("$kathikon" enqueue report --unique daily --replace --unique-until 1h) || fail 'enqueue --replace'
+"$kathikon" enqueue report --unique daily --replace --unique-until 1h >/dev/null || fail 'enqueue --replace'
 [ "$("$kathikon" --json show "$first" | jq -r .state)" = cancelled ] || fail 'the first was not replaced'
-refused 1 "job $second holds its unique key" retry "$first"
+refused 1 'a newer job has replaced the job' retry "$first"
+"$kathikon" enqueue invoice --unique daily --queue invoices >/dev/null || fail 'another task has no key of its own'
 "$kathikon" show "$first" | matches 'daily (until done)' || fail 'show has no key'
 [ "$("$kathikon" --json show "$first" | jq -c '[.tags, .meta]')" = '[["eu","slow"],"by hand"]' ] || fail 'tags, meta'
 passed 'a unique key is held by one job, and shown with it'
@@ -50,3 +51,16 @@ id=$("$kathikon" enqueue big --queue big --args-file "$scratch/args") || fail 'e
 unless_hung "$kathikon" work --queue big --exec "cat >'$scratch/got'" --max-jobs 1 2>/dev/null
 cmp -s "$scratch/args" "$scratch/got" || fail 'the worker got other arguments'
 passed 'large arguments come as they went'
+
+# ---- A dump ----
+holder=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d) || fail 'enqueue'
+member=$(printf '%032d' 7)
+refused 1 "job $holder holds" enqueue sync --queue shops --unique shop-7 --unique-until 1d --id "$member" --batch "$("$kathikon" batch open)"
+"$kathikon" why "$member" | matches "$holder" || fail 'why does not name the holder'
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'dump'
+start_node copy
+"$kathikon" cluster load --finished --without-batches "$scratch/dump" 2>"$scratch/said" || fail "load: $(cat "$scratch/said")"
+refused 1 'a newer job has replaced the job' retry "$first"
+unless_hung "$kathikon" work --queue shops --exec 'echo synced' --max-jobs 1 2>/dev/null
+[ "$("$kathikon" --json show "$member" | jq -r '"\(.state) \(.attempts)"')" = 'completed 0' ] || fail 'the member has lost its holder'
+passed 'after a load, a replaced job is still final, and a member still waits for the holder'

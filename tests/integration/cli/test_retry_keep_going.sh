@@ -30,7 +30,7 @@ expect_ids() { # FILE NUMBER...
 } >jobs.jsonl
 quietly "$kathikon" enqueue --jsonl jobs.jsonl
 quietly "$kathikon" --yes cancel --queue default
-quietly "$kathikon" enqueue holder --unique taken
+quietly "$kathikon" enqueue w --unique taken
 
 "$kathikon" retry "$(id 2)" "$(id 100)" >out 2>error
 [ "$? $(cat out)" = '1 ' ] || fail "a plain retry has continued: $(cat out)"

@@ -82,6 +82,21 @@ class UniqueTest(ApiTest):
         self.good(post(f"/v1/jobs/{job}/cancel"))
         self.assertIsNone(self.find("7"))
 
+    def test_each_task_has_its_own_holder(self):
+        sync, mail = (self.make(worker=task, unique_key=self.queue, unique_until="1d") for task in ("sync", "mail"))
+        self.assertEqual([self.find(rest)["id"] for rest in ("", "&worker=sync", "&worker=mail")], [sync, sync, mail])
+        self.assertIsNone(self.find("&worker=other"))
+        self.good(post(f"/v1/jobs/{sync}/cancel"))
+        self.assertIsNone(self.find("&worker=sync"))
+        self.assertEqual(self.find("")["id"], mail)
+
+    def test_at_most_1000_tasks_use_one_key(self):
+        jobs = [self.body(worker=f"task{number}", unique_key=self.queue) for number in range(1000)]
+        self.good(post("/v1/jobs/enqueue", {"jobs": jobs}))
+        self.assertIn("limit of 1000 tasks", post("/v1/jobs", self.body(worker="more", unique_key=self.queue)).json["detail"])
+        self.good(post(f"/v1/jobs/{self.find('')['id']}/cancel"))
+        self.make(worker="more", unique_key=self.queue)
+
     def test_an_invalid_key_or_queue_is_rejected(self):
-        for query in ("", "?key=" + "k" * 256, "?key=k&queue=*"):
+        for query in ("", "?key=" + "k" * 256, "?key=k&queue=*", "?key=k&worker=" + "w" * 256):
             self.refused(get("/v1/unique" + query), 400, "invalid")

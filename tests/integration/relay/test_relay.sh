@@ -91,6 +91,11 @@ second=$(sql "SELECT kathikon_enqueue('remind', '2', 'replacing', options => '{\
 once
 [ "$(field "$first" .state) $(field "$second" .state)" = 'cancelled available' ] || fail 'a later row did not replace an earlier row'
 ! "$kathikon" show "$twin" >/dev/null 2>&1 || fail 'a duplicate without unique_replace was stored'
+twin=$(sql "$remind")
+once
+after=$(sql "SELECT kathikon_enqueue('mail', queue => 'reminded', options => '{\"after\": [\"$twin\"]}')")
+once
+[ "$(field "$after" '"\(.state) \(.after[0])"')" = "scheduled $second" ] || fail 'the dependent of a duplicate does not wait for the holder'
 # A table of release 0.3.0 has the start of the transaction, which must not decide.
 sql 'ALTER TABLE kathikon_outbox ALTER created_at SET DEFAULT now()'
 last=$(replacing 2)
@@ -129,7 +134,7 @@ passed 'a row keeps its trace'
 
 # ---- What becomes of a row ----
 
-"$kathikon" enqueue holder --unique invoice:17 >/dev/null || fail enqueue
+"$kathikon" enqueue duplicate --unique invoice:17 >/dev/null || fail enqueue
 sql "INSERT INTO kathikon_outbox (id, worker, args) VALUES ('$id', 'order.ship', '{\"order\": 4711}')" # exists
 sql "INSERT INTO kathikon_outbox (id, worker, args) VALUES ('$id', 'order.ship', 'other content')"
 sql "SELECT kathikon_enqueue('duplicate', options => '{\"unique_key\": \"invoice:17\"}')" >/dev/null

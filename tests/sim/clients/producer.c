@@ -39,6 +39,16 @@ static void rules_draw(struct actor *actor, struct book_job *job)
     }
 }
 
+/* Gives some jobs with a unique key another task, and makes some look relayed. */
+static void key_draw(const struct actor *actor, struct book_job *job)
+{
+    job->is_other_task = job->number % 5 == 0;
+    /* A delay or an expiry would count from the call time. */
+    if (job->number % 3 != 0 || job->schedule_in_ms != 0 || job->expires_in_ms != 0) return;
+    if (!feature_at(fsm_level(actor->sim->witness.whole), FEATURE_FOLLOWERS)) return;
+    job->called_ms = job->number | (job->number % 2 == 0 ? JOB_CALLED_DROP_DUPLICATE : 0);
+}
+
 static void job_draw(struct actor *actor, struct book_job *job)
 {
     const struct plan *plan = &actor->sim->plan;
@@ -65,6 +75,7 @@ static void job_draw(struct actor *actor, struct book_job *job)
         feature_at(fsm_level(actor->sim->witness.whole), FEATURE_GROUPS)) {
         rules_draw(actor, job);
     }
+    if (job->key != 0) key_draw(actor, job);
     job->batch = actor->batch;
     book_job_options(&actor->sim->book, job);
 }
@@ -181,7 +192,9 @@ static void answered(struct actor *actor, const struct result_header *header)
             return;
         }
         const struct book_job *job = &actor->sim->book.jobs[actor->job_first + i];
-        bool alone = item.status == KTH_ERR_NOT_FOUND && job->after_count > 0;
+        /* A dependency may be gone, or be the holder that the job would replace. */
+        bool alone = job->after_count > 0 && (item.status == KTH_ERR_NOT_FOUND ||
+                                              (item.status == KTH_ERR_INVALID && job->key != 0));
         if (item.status != KTH_OK && item.status != KTH_ERR_EXISTS &&
             item.status != KTH_ERR_DUPLICATE && !alone) {
             sim_fail(actor->sim, "I1", "a job was refused: %s", kth_status_name(item.status));

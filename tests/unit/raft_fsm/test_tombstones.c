@@ -206,7 +206,7 @@ TEST_WITH(what_cannot_be_is_found_and_not_restored, setup, fixture_teardown)
     LIE(1, id, (struct kth_id){{0}}, "a removed job has no id");
     LIE(1, state, KTH_JOB_AVAILABLE, "a removed job had not finished");
     LIE(1, state, 8, "a removed job had not finished");
-    LIE(1, zero[1], 1, "a tombstone has nonzero padding");
+    LIE(1, zero, 1, "a tombstone has nonzero padding");
     LIE(1, queue_ref, 1, "a tombstone has an invalid queue number"); /* Requires level 4. */
     LIE(1, end, JOB_END_LAST + 1, "a tombstone has an invalid lease end reason");
     LIE(1, end, JOB_END_NONE, "a tombstone has an invalid lease end reason");

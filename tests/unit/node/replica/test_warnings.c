@@ -1,60 +1,7 @@
-/* test_warnings.c - Tests how the leader reports stalled unique keys and a fast cluster clock. */
-#include "raft_fsm/command/job_options.h"
+/* test_warnings.c - Tests how the leader reports a fast cluster clock. */
 #include "tests/unit/node/replica/one_cluster.h"
 
 #define HOUR_MS 3600000u
-
-static void submit(struct buffer *command)
-{
-    struct ask ask;
-    ask_send(&ask, cluster, leader, command);
-    assert_true(ask_wait(&ask, 5000));
-}
-
-static void enqueue_unique(uint32_t job)
-{
-    const struct job_unique unique = {
-        .key = slice_text("secret"), .until = KTH_UNIQUE_SPAN, .span_ms = HOUR_MS};
-    struct buffer options;
-    struct buffer command;
-    buffer_init(&options, KTH_OPTIONS_MAX);
-    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    job_unique_put(&options, &unique);
-    const struct job_spec spec = {.id = ask_id(job),
-                                  .queue = slice_text("q"),
-                                  .worker = slice_text("w"),
-                                  .options = buffer_slice(&options)};
-    command_encode_enqueue(&command, &spec, 1);
-    submit(&command);
-    buffer_release(&options);
-}
-
-TEST(the_leader_logs_unique_keys_once_a_minute_and_its_successor_repeats_nothing)
-{
-    const struct command_cancel cancel = {.id = ask_id(1)};
-    struct buffer command;
-    char id[KTH_ID_TEXT_SIZE];
-    kth_id_format(&cancel.id, id);
-    cluster_start_all(cluster);
-    leader = ask_leader(cluster);
-    enqueue_unique(1);
-    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    command_encode_cancel(&command, &cancel);
-    submit(&command);
-    for (uint32_t job = 2; job <= 4; job++) {
-        enqueue_unique(job);
-        cluster_run(cluster, 15000);
-    }
-    assert_non_null(cluster_note(cluster, leader, id));
-    assert_null(cluster_note(cluster, leader, "secret"));
-    assert_null(cluster_note(cluster, leader, "event=unique_key count=2"));
-    cluster_run(cluster, 20000);
-    assert_non_null(cluster_note(cluster, leader, "event=unique_key count=2"));
-
-    cluster_stop(cluster, leader);
-    cluster_run(cluster, 10000);
-    assert_null(cluster_note(cluster, ask_leader(cluster), "event=unique_key"));
-}
 
 /* Moves all clocks, and waits until the nodes have accepted that. */
 static void jump_clocks(int64_t ms)

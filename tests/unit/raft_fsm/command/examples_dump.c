@@ -103,6 +103,12 @@ void example_query_holder(struct buffer *to)
     command_encode_query_holder(to, &query);
 }
 
+void example_query_holder_task(struct buffer *to)
+{
+    const struct query_holder query = {.key = slice_text("album-7"), .task = slice_text("scan")};
+    command_encode_query_holder(to, &query);
+}
+
 void example_query_export(struct buffer *to)
 {
     command_encode_query_export(to, &(struct query_export){.id = example_id(0xA1)});

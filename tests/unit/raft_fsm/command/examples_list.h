@@ -79,6 +79,7 @@
     X(query_causes_2)       \
     X(query_preview)        \
     X(query_holder)         \
+    X(query_holder_task)    \
     X(query_export)         \
     X(enqueue_rules)        \
     X(query_search_4)       \
