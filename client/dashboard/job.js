@@ -6,6 +6,7 @@ import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
 import {indent} from "./json.js";
+import {dropped_note} from "./preview.js";
 import {FREES_KEYS} from "./run.js";
 import {get_cause, worker_name} from "./serving.js";
 import {load_upstream, upstream} from "./upstream.js";
@@ -22,9 +23,10 @@ export const is_held = (queue) => site.queues.some(({name, paused}) => name === 
 // Shows why a job or a queue's oldest job waits. Omits the causes that the job's state already explains.
 export function cause_box({cause, message, job, until_at_ms}) {
   if (!cause || ["scheduled", "backoff"].includes(cause)) return null;
-  const kind = ["no_worker", "unknown_task", "disk_full", "crashes"].includes(cause) ? "warning" : "info";
+  const kind = ["no_worker", "unknown_task", "disk_full", "crashes", "lost_worker"].includes(cause) ? "warning" : "info";
   return el("div", {key: "cause", class: "problem " + kind}, sign(kind),
-    el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`),
+    el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`,
+      cause === "lost_worker" && until_at_ms > now() && ` The lease expires in ${until(until_at_ms)}.`),
     job && cause !== "dependency" && to("View that job", ["jobs", job], null, "button"));
 }
 
@@ -70,6 +72,8 @@ function payload(job, name, title) {
     el("details", el("summary", el("h2", words), quiet(many(lines, "line"))), box));
 }
 
+const result_section = (job) => (dropped_note(job) ? section("Result", note(dropped_note(job))) : payload(job, "result", "Result"));
+
 // Shows the job's arguments. A framework's envelope goes into a collapsed section.
 function args(job) {
   if (job.contents_hidden) return section("Contents", note("Hidden. Viewing the job's arguments and other data requires the inspect permission."));
@@ -102,7 +106,7 @@ function errors(job) {
 
 // Returns the content of an expanded row in a list of jobs.
 export function job_texts(job) {
-  return [errors(job), args(job), payload(job, "result", "Result")];
+  return [errors(job), args(job), result_section(job)];
 }
 
 // ---- History ----
@@ -216,7 +220,7 @@ export default {
   async load(at, signal) {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
     if (job.state === "executing" && may("monitor", "*")) job.by = await find_worker(job.session, signal);
-    job.waiting = ENDED.includes(job.state) || job.state === "executing" ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
+    job.waiting = ENDED.includes(job.state) ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
     if (job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = await visibility_ms(job, signal);
     if (job.started_at_ms && job.state !== "completed" && !job.contents_hidden) {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));
@@ -237,7 +241,7 @@ export default {
       errors(job),
       upstream(job),
       about(job),
-      args(job), payload(job, "result", "Result"), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
+      args(job), result_section(job), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
       history(job), shell(job),
     ];
   },

@@ -36,8 +36,9 @@ struct kth_worker;
 struct kth_task;
 
 /* Runs one job. When the handler returns, the job is completed unless the handler called
- * kth_task_fail(), kth_task_snooze() or kth_task_release(). If the handler exits its thread, the
- * attempt fails and the worker continues.
+ * kth_task_fail(), kth_task_snooze() or kth_task_release(), or learned of a stop from
+ * kth_task_cancelled() or kth_task_lost(). If the handler exits its thread, the attempt fails and
+ * the worker continues.
  *
  * If the process dies, its running attempts fail. They fail immediately if kathikon(1) is in the
  * PATH (see kth_worker_run()), and otherwise when their leases expire. In C++, exceptions must not
@@ -73,7 +74,8 @@ KTH_API KTH_MUST enum kth_status kth_worker_open(const struct kth_worker_options
 
 /* Registers @handler for jobs with the task name @name. If @time_limit_ms is positive, an attempt
  * that takes longer fails and kth_task_lost() becomes true. A new thread then replaces the thread
- * that is still running the handler.
+ * that is still running the handler. The job keeps its lease until the handler returns, for at most
+ * 30 s, so that the job's retry and its ordered group do not overlap with the handler.
  *
  * A job without a handler is requeued with a 10 s delay, because another worker may have a handler
  * for it. Such jobs start to fail 10 minutes after this worker first saw their task name. The
@@ -146,8 +148,8 @@ KTH_API void kth_worker_close(struct kth_worker *worker);
 /* Returns the job that the handler is running. The job is valid until the handler returns. */
 KTH_API const struct kth_claimed *kth_task_job(const struct kth_task *task);
 
-/* Returns true if cancellation of the job was requested. The handler should stop soon and call
- * kth_task_fail() with confirm_cancel set. */
+/* Returns true if cancellation of the job was requested. The handler should then stop soon. Once this
+ * function has returned true, the job is cancelled even if the handler returns normally. */
 KTH_API bool kth_task_cancelled(const struct kth_task *task);
 
 /* Returns true if this worker has lost the job's lease. The handler should stop immediately. */
@@ -158,7 +160,8 @@ KTH_API bool kth_task_lost(const struct kth_task *task);
 KTH_API uint32_t kth_task_grace_ms(const struct kth_task *task);
 
 /* Sets the job's result, which is copied. Returns KTH_ERR_TOO_LARGE if the result exceeds 64 KiB,
- * or KTH_ERR_NOMEM. The job is still completed after an error, without that result. */
+ * or KTH_ERR_NOMEM. The job is still completed after an error, with a marker that
+ * kth_job_result_dropped() recognizes. */
 KTH_API KTH_MUST enum kth_status kth_task_result(struct kth_task *task, const void *result,
                                                  size_t result_size);
 
