@@ -51,8 +51,8 @@ type NewBatch struct {
 	// position, so add them in the same order each time, from one goroutine. Start from the
 	// beginning, without steps or checkpoints, and stop early only by returning an error.
 	Key string `json:"-"`
-	// Duplicates selects what happens if another job holds a member's unique key, so that the batch
-	// will not wait for that work: "warn" (default) logs a warning, and "error" returns ErrConflict.
+	// Duplicates selects what happens if another job holds a member's unique key. By default, the
+	// batch waits for that job. With "error", the enqueue returns ErrConflict.
 	Duplicates string `json:"-"`
 }
 
@@ -237,19 +237,15 @@ func (c *Client) leaseHeader(ctx context.Context) string {
 	return ""
 }
 
-// checkDuplicate handles a job that was skipped as a duplicate. For a batch member it logs a
-// warning, or returns an error if the batch asks for one.
-func (c *Client) checkDuplicate(duplicate *Error, batch *Batch) error {
-	job := duplicate.Job
-	if batch != nil && batch.rejectsDuplicates {
-		duplicate.Detail = fmt.Sprintf("job %s (%s) cannot join batch %s, because job %s holds its unique key %q",
-			job.ID, job.Task, job.Batch, duplicate.Holder, job.Unique)
-		return duplicate
-	} else if job.Batch != "" {
-		c.log.Warn("kathikon: a duplicate did not join its batch, so the batch will not wait for it",
-			"batch", job.Batch, "task", job.Task, "holder", duplicate.Holder)
+// checkDuplicate returns the error for a duplicate if its batch asks for one, or else nil.
+func checkDuplicate(duplicate *Error, batch *Batch) error {
+	if batch == nil || !batch.rejectsDuplicates {
+		return nil
 	}
-	return nil
+	job := duplicate.Job
+	duplicate.Detail = fmt.Sprintf("job %s (%s) of batch %s is a duplicate, because job %s holds its unique key %q",
+		job.ID, job.Task, job.Batch, duplicate.Holder, job.Unique)
+	return duplicate
 }
 
 // FindBatch returns a reference to the batch with this id. It sends no request.

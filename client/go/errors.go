@@ -30,6 +30,7 @@ type Error struct {
 	Holder string // id of the job holding the unique key
 	Job    NewJob // the job whose enqueue failed; safe to pass to [Client.Enqueue] again
 	cause  error
+	member string // id of a duplicate that waits for the holder in its batch
 }
 
 func (e *Error) Error() string { return "kathikon: " + e.Detail }
@@ -44,8 +45,8 @@ func (e *Error) Unwrap() error { return e.cause }
 
 // problem is the body of an error response.
 type problem struct {
-	Type, Title, Detail, Field, Holder string
-	Status, Line                       int
+	Type, Title, Detail, Field, Holder, Member string
+	Status, Line                               int
 }
 
 func (p problem) error() *Error {
@@ -55,7 +56,7 @@ func (p problem) error() *Error {
 		kind = ErrInvalid
 	}
 	return &Error{Kind: kind, Type: strings.TrimPrefix(p.Type, "urn:kathikon:"), Status: p.Status, Detail: or(p.Detail, p.Title),
-		Field: p.Field, Holder: p.Holder}
+		Field: p.Field, Holder: p.Holder, member: p.Member}
 }
 
 // isRetryable reports whether another node, or a later try, may succeed.

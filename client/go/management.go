@@ -37,10 +37,19 @@ type WorkerInfo struct {
 	Queues         []string
 }
 
-// FindUnique returns the job that holds a unique key, or nil. A non-empty queue limits the search.
+// FindUnique returns the job that holds a unique key in any task, or nil. A non-empty queue limits the search.
 func (c *Client) FindUnique(ctx context.Context, unique, queue string) (*Info, error) {
+	return c.FindUniqueOf(ctx, "", unique, queue)
+}
+
+// FindUniqueOf is like [Client.FindUnique], but a non-empty task also limits the search.
+func (c *Client) FindUniqueOf(ctx context.Context, task, unique, queue string) (*Info, error) {
+	query := url.Values{"key": {unique}, "queue": {queue}}
+	if task != "" {
+		query.Set("worker", task)
+	}
 	var response struct{ Job *Info }
-	err := c.Request(ctx, http.MethodGet, "/v1/unique?"+url.Values{"key": {unique}, "queue": {queue}}.Encode(), nil, &response)
+	err := c.Request(ctx, http.MethodGet, "/v1/unique?"+query.Encode(), nil, &response)
 	return response.Job, err
 }
 

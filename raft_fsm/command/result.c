@@ -119,6 +119,12 @@ bool item_result_next(struct reader *body, struct item_result *item_out)
     return true;
 }
 
+const struct kth_id *item_result_member(const struct item_result *item, const struct kth_id *sent)
+{
+    if (!slice_equal(item->text, slice_text(ITEM_TEXT_FOLLOWS))) return NULL;
+    return kth_id_is_zero(&item->id) ? sent : &item->id;
+}
+
 bool item_results_begin(struct slice body, size_t count, struct item_results *results_out)
 {
     struct reader reader;

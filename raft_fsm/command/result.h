@@ -51,7 +51,7 @@ struct result_header action_result_next(struct reader *results);
  * - KTH_ERR_EXISTS: the same job was enqueued before. `state` is its current state, or 0 if it has
  *   finished and been removed.
  * - KTH_ERR_DUPLICATE: another job holds the unique key. `state` is the holder's state, and the
- *   holder's id follows the text.
+ *   holder's id follows the text. The text ITEM_TEXT_FOLLOWS means that the job is stored anyway.
  * - KTH_ERR_CONFLICT, KTH_ERR_INVALID or KTH_ERR_LIMIT: the job was not stored.
  *
  * In the result of an ENQUEUE of version 3, the id of each job follows the last item. */
@@ -64,6 +64,14 @@ struct item_result {
      * this field. It is zero if the result has no ids. */
     struct kth_id id;
 };
+
+/* The text of a duplicate that is stored as a batch's member, and waits for the holder. Results cannot
+ * grow, and earlier clients must still see a duplicate, so this text must never change. */
+#define ITEM_TEXT_FOLLOWS "another job holds the unique key, so the member waits for that job"
+
+/* Returns the id under which the duplicate @item is stored as a member, or NULL if it is not. @sent is
+ * the id in the request. */
+const struct kth_id *item_result_member(const struct item_result *item, const struct kth_id *sent);
 
 /* Appends one item. For KTH_ERR_DUPLICATE, the caller must then append the holder's id. */
 void item_result_encode(struct buffer *to, enum kth_status status, uint8_t state, const char *text);

@@ -2841,8 +2841,8 @@ components:
           type: string
           description: |
             A key of up to 255 bytes. While a job holds this key, a new job of the same task with the same key gets 409 `duplicate`.
-            The error's `holder` is the id of the existing job. Such a job is not stored, unless it is a batch's member, which waits
-            for a holder outside its batch
+            The error's `holder` is the id of the existing job. Such a job is not stored, unless it is a batch's member that waits
+            for a holder outside its batch. The error then has its id in `member`
         unique_until:
           description: |
             How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed
@@ -3844,4 +3844,5 @@ components:
         line: {type: integer, format: int64, description: 'The line number in the request, starting at 1'}
         id: {$ref: '#/components/schemas/Id', description: The id of the job}
         holder: {$ref: '#/components/schemas/Id', description: The job that holds the unique key}
+        member: {$ref: '#/components/schemas/Id', description: The id of a duplicate that is stored in its batch and waits for the holder}
         done: {type: string, enum: ['no', maybe], description: 'Whether the request took effect. If the value is `maybe`, retry the request to find out'}

@@ -104,6 +104,7 @@ void problem_put(const struct problem *problem, struct json_out *out)
     if (problem->field != NULL) put_text(out, "field", slice_text(problem->field));
     put_id(out, "id", problem->job);
     put_id(out, "holder", problem->holder);
+    put_id(out, "member", problem->member);
     put_text(out, "done",
              slice_text(row->done == DONE_NO && !problem->is_partial ? "no" : "maybe"));
 }

@@ -18,6 +18,7 @@ struct problem {
     struct slice detail;         /* Human-readable message. */
     const struct kth_id *job;    /* The affected job of a bulk request, or NULL. */
     const struct kth_id *holder; /* The job that holds the unique key, or NULL. */
+    const struct kth_id *member; /* The duplicate that is stored in its batch, or NULL. */
     bool is_partial;             /* The request may have had an effect before it failed. */
 };
 

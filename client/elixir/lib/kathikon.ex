@@ -82,7 +82,7 @@ defmodule Kathikon do
   options of `insert/3`, except `:key` and `:id`, apply to every job.
 
   In the result, `new` counts the jobs that were created and `exists` counts the jobs that had
-  been sent before. `duplicates` maps the id of each skipped job to the id of the job holding its
+  been sent before. `duplicates` maps the id of each duplicate to the id of the job holding its
   unique key. If the client has a spool, `spooled` counts the jobs in the spool. If the cluster
   stored jobs under scoped ids, `ids` maps each given id to the stored id.
 
@@ -166,8 +166,8 @@ defmodule Kathikon do
     * `:note` - a description for operators.
     * `:need` - the number of members that must complete for the batch to succeed. Defaults to all.
     * `:outer` - the id of the batch that this batch is a member of.
-    * `:duplicates` - a job whose unique key is held does not become a member. With `:warn`
-      (default) the insert logs a warning, and with `:error` it raises `Kathikon.Error`.
+    * `:duplicates` - by default, the batch waits for the job that holds a member's unique key.
+      With `:error`, the insert raises `Kathikon.Error`.
     * `:key` - an idempotency key. See below.
 
   ## Idempotent batches

@@ -225,14 +225,19 @@ defmodule InsertTest do
     assert [_] = Kathikon.Testing.recorded(fill_twice)
   end
 
-  test "a duplicate in a batch is a warning, or an error on request" do
+  test "a duplicate in a batch waits for the holder, or is an error on request" do
     job = fn -> Job.build(MyWorker, %{}, queue: :held, unique: "held") end
     {:ok, %{id: holder}} = Kathikon.insert(job.())
-    Logs.subscribe()
+    member = job.()
+
+    Kathikon.batch([], fn batch ->
+      assert {:ok, %{outcome: :duplicate, id: id}} = Kathikon.insert(member, batch: batch)
+      assert id == member.id
+    end)
 
     for fill <- [&Kathikon.insert(job.(), batch: &1), &Kathikon.insert_all([job.()], batch: &1)] do
       assert {:ok, batch} = Kathikon.batch([], fill)
-      Logs.await("is not a member of batch #{batch}, because job #{holder} holds its unique key")
+      assert {:ok, %{"state" => "closed", "members" => 1}} = Kathikon.request("GET", "/v1/batches/#{batch}")
       assert %{holder: ^holder} = assert_raise(Error, fn -> Kathikon.batch([duplicates: :error], fill) end)
     end
   end

@@ -103,7 +103,7 @@ export function newJob<Args = unknown>(worker: string | DefinedJob<Args>, args?:
 
 /**
  * The summary of a bulk enqueue. `new` and `exists` count the jobs that were created and already enqueued. `duplicates`
- * maps the id of each skipped job to the id of the job that holds its unique key.
+ * maps the id of each duplicate to the id of the job that holds its unique key.
  */
 export interface Made {
   new: number;
@@ -122,7 +122,7 @@ export class Job<Result = unknown> {
   /**
    * - `new`: the job was created.
    * - `exists`: the same job had already been enqueued.
-   * - `duplicate`: another job holds the unique key, and this object refers to that job.
+   * - `duplicate`: another job holds the unique key, and this object refers to that job, or to the batch member that waits for it.
    * - `spooled`: the job is in the local spool, waiting to be relayed to the cluster.
    */
   readonly outcome: "new" | "exists" | "duplicate" | "spooled";
@@ -251,8 +251,8 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   declare(declaration: Declaration<Jobs>, options?: CallOptions & {dryRun?: boolean}): Promise<Change[]>;
   /** Selects the jobs that match all the given filters. Throws TypeError if a filter is undefined, null or empty. */
   jobs(filter?: CallOptions & {queue?: string; task?: string; tag?: string; group?: string; batch?: string; states?: readonly State[]}): Selection;
-  /** Resolves to the full record of the job that holds a unique key, or null. `queue` limits the search. */
-  find(options: CallOptions & {unique: string; queue?: string}): Promise<JobRecord | null>;
+  /** Resolves to the full record of the job that holds a unique key, or null. `queue` and `task` limit the search. */
+  find(options: CallOptions & {unique: string; queue?: string; task?: string}): Promise<JobRecord | null>;
   /** Resolves to a queue's counts and settings. An unused queue has zero counts and no settings. */
   queue(name: string, options?: CallOptions): Promise<QueueRecord>;
   queues(options?: CallOptions): AsyncIterable<QueueRecord>;
@@ -363,10 +363,7 @@ export interface BatchOptions {
   key?: string;
   /** The id of the parent batch. A handler can pass `job.batch`, even after that batch was closed. */
   outer?: string;
-  /**
-   * A job whose unique key is already held does not join the batch, and the batch does not wait for the holder. By
-   * default the process emits a warning. With "error", enqueuing that job rejects with Conflict.
-   */
+  /** By default, the batch waits for the job that holds a member's unique key. With "error", the enqueue rejects with Conflict. */
   duplicates?: "warn" | "error";
 }
 

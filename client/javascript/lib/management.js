@@ -24,8 +24,8 @@ export class Management {
   }
 
   async find(options) {
-    const query = {key: nonempty("unique", options.unique), queue: options.queue || ""};
-    checkNames(options, ["unique", "queue", "signal"], "find");
+    const query = {key: nonempty("unique", options.unique), queue: options.queue || "", ...(options.task && {worker: options.task})};
+    checkNames(options, ["unique", "queue", "task", "signal"], "find");
     return (await this.request("GET", "/v1/unique", undefined, query, {signal: options.signal})).job;
   }
 

@@ -193,12 +193,11 @@ test("a store that a job enters does not reach the other jobs of its claim", asy
   for (const job of jobs) assert.equal(await job.result(soon), "the application");
 });
 
-test("a duplicate in a batch is a warning, or an error on request", async () => {
+test("a duplicate in a batch waits for the holder, or is an error on request", async () => {
   const job = {...idle, unique: "held"};
   const holder = await client.enqueue(job);
-  const warned = once(process, "warning");
-  await client.batch({}, (batch) => batch.enqueue(job));
-  assert.match((await warned)[0].message, new RegExp(`did not join batch .* job ${holder.id} holds`));
+  const member = await (await client.batch({})).enqueue(job);
+  assert.deepEqual([member.outcome, member.id === holder.id, (await client.get(member.id)).state], ["duplicate", false, "scheduled"]);
   for (const fill of [(batch) => batch.enqueue(job), (batch) => batch.enqueueMany([job])]) {
     await assert.rejects(client.batch({duplicates: "error"}, fill), (error) => error instanceof Conflict && error.holder === holder.id);
   }

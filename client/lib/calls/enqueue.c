@@ -115,8 +115,11 @@ static void take_item(const struct bulk_call *bulk, size_t index, const struct i
     }
     if (result->status == KTH_ERR_DUPLICATE) {
         char holder[KTH_ID_TEXT_SIZE];
+        const struct kth_id *member = item_result_member(result, &job->spec.id);
+        if (member != NULL) job->spec.id = *member;
         kth_id_format(&result->holder, holder);
-        (void)snprintf(job->error, sizeof job->error, "job %s holds the unique key", holder);
+        (void)snprintf(job->error, sizeof job->error, "job %s holds the unique key%s", holder,
+                       member != NULL ? PENDING_JOB_FOLLOWS : "");
     }
 }
 

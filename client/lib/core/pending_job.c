@@ -1,6 +1,7 @@
 #include "client/lib/core/pending_job.h"
 
 #include <kathikon/kathikon.h>
+#include <string.h>
 
 #include "rpc/client/values/safe_text.h"
 
@@ -92,4 +93,9 @@ bool pending_job_init(struct pending_job *job, const struct job_fields *fields,
     }
     job->spec.options = encoded;
     return true;
+}
+
+bool pending_job_is_follower(enum kth_status status, const char *error)
+{
+    return status == KTH_ERR_DUPLICATE && strstr(error, PENDING_JOB_FOLLOWS) != NULL;
 }

@@ -23,6 +23,10 @@ struct pending_job {
 bool pending_job_init(struct pending_job *job, const struct job_fields *fields,
                       struct buffer *options);
 
+/* Returns true if the outcome @status and @error is that of a duplicate that is stored in its batch. */
+bool pending_job_is_follower(enum kth_status status, const char *error);
+#define PENDING_JOB_FOLLOWS ", so the member waits for that job"
+
 /* Sets the outcome of a job that got no result from the cluster. */
 void pending_job_fail(struct pending_job *job, enum kth_status status, const char *why);
 

@@ -90,8 +90,7 @@ class MemberTest(unittest.TestCase):
     def test_a_members_bulk_enqueue_counts_resent_jobs_and_duplicates(self):
         batch, _ = self.running_member("resends")
         members = [idle(1, unique="twin"), idle(2, unique="twin"), idle(3)]
-        with self.assertLogs("kathikon", "WARNING"):
-            summaries = [batch.enqueue_many(members) for _ in range(2)]
+        summaries = [batch.enqueue_many(members) for _ in range(2)]
         duplicates = {members[1].id: members[0].id}
         self.assertEqual([(made.new, made.exists, made.duplicates) for made in summaries], [(2, 0, duplicates), (0, 2, duplicates)])
         self.assertEqual(record(batch)["members"], 3)
@@ -106,16 +105,15 @@ class MemberTest(unittest.TestCase):
         self.assertRaisesRegex(Conflict, f"job {late.id} .*closed", client.enqueue_many, [late])
         self.assertEqual((record(other)["members"], record(batch)["members"]), (1, 2))
 
-    def test_a_duplicate_is_a_warning_or_an_error(self):
-        holder = client.enqueue(idle(0, unique="held"))
-        with self.assertLogs("kathikon", "WARNING") as logged:
-            self.assertEqual(client.batch().enqueue(idle(1, unique="held")).outcome, "duplicate")
-            strict = client.batch(duplicates="error")
-            for enqueue in strict.enqueue, lambda job: strict.enqueue_many([job]):
-                with self.assertRaises(Conflict) as caught:
-                    enqueue(idle(1, unique="held"))
-                self.assertEqual(caught.exception.holder, holder.id)
-        self.assertEqual(sum(f"is a duplicate of job {holder.id}" in line for line in logged.output), 3)
+    def test_a_duplicate_waits_for_the_holder_or_is_an_error(self):
+        holder, member = client.enqueue(idle(0, unique="held")), idle(1, unique="held")
+        stored = client.batch().enqueue(member)
+        self.assertEqual((stored.outcome, stored.id, client.get(stored.id)["state"]), ("duplicate", member.id, "scheduled"))
+        strict = client.batch(duplicates="error")
+        for enqueue in strict.enqueue, lambda job: strict.enqueue_many([job]):
+            with self.assertRaises(Conflict) as caught:
+                enqueue(idle(1, unique="held"))
+            self.assertEqual(caught.exception.holder, holder.id)
 
     def test_a_batch_succeeds_with_the_members_that_it_needs_and_names_its_callback_job(self):
         with client.batch(jobs.ping.job(), need=1, when="succeeded") as batch:

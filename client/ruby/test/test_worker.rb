@@ -323,13 +323,12 @@ class WorkerTest < Minitest::Test
     end
   end
 
-  def test_a_duplicate_in_a_batch_is_a_warning_or_an_error
-    holder = client.enqueue(job(unique: "taken"))
-    with_log do |said|
-      client.batch { |open| open.enqueue(job(unique: "taken")) }
-      assert_match(/does not wait for a nobody job, because job #{holder.id}/, said.string)
-      error = assert_raises(Kathikon::Conflict) { client.batch(duplicates: "error") { |open| open.enqueue_many([job(unique: "taken")]) } }
-      assert_equal holder.id, error.holder
+  def test_a_duplicate_in_a_batch_waits_for_the_holder_or_is_an_error
+    holder, member = client.enqueue(job(unique: "taken")), job(unique: "taken")
+    stored = client.batch.enqueue(member)
+    assert_equal ["duplicate", member.id, "scheduled"], [stored.outcome, stored.id, client.get(stored.id)["state"]]
+    [->(open) { open.enqueue(job(unique: "taken")) }, ->(open) { open.enqueue_many([job(unique: "taken")]) }].each do |fill|
+      assert_equal holder.id, assert_raises(Kathikon::Conflict) { client.batch(duplicates: "error", &fill) }.holder
     end
   end
 

@@ -32,6 +32,7 @@ static void on_result(struct api_request *request)
             .status = item.status,
             .detail = item.text,
             .holder = item.status == KTH_ERR_DUPLICATE ? &item.holder : NULL,
+            .member = item_result_member(&item, &row->id),
         };
         api_reject_with(request, &problem);
         return;

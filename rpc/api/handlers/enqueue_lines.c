@@ -112,6 +112,7 @@ static bool take(struct ndjson_body *lines, struct ndjson_group *group)
             .detail = item.text,
             .job = &spec.id,
             .holder = item.status == KTH_ERR_DUPLICATE ? &item.holder : NULL,
+            .member = item_result_member(&item, &spec.id),
         };
         ndjson_reject_line(lines, group->numbers[i], &problem);
     }

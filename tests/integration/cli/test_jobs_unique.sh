@@ -54,8 +54,7 @@ passed 'large arguments come as they went'
 
 # ---- A dump ----
 holder=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d) || fail 'enqueue'
-member=$(printf '%032d' 7)
-refused 1 "job $holder holds" enqueue sync --queue shops --unique shop-7 --unique-until 1d --id "$member" --batch "$("$kathikon" batch open)"
+member=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d --batch "$("$kathikon" batch open)") || fail 'enqueue'
 "$kathikon" why "$member" | matches "$holder" || fail 'why does not name the holder'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'dump'
 start_node copy

@@ -157,14 +157,14 @@ defmodule Kathikon.Batch do
     with %Job{lease: %{client: origin}} = job <- Context.get(:job), do: Routing.same_cluster?(origin, client) && job
   end
 
-  # Warns or raises if the job was meant for a batch, but another job holds its unique key.
+  # Raises if the job's batch rejects duplicates. The job `holder` has the job's unique key.
   @spec check_duplicate!(Job.t(), String.t()) :: :ok
   def check_duplicate!(%{options: %{batch: batch}} = job, holder) when batch != nil do
-    message = "#{Job.label(job)} is not a member of batch #{batch}, because job #{holder} holds its unique key"
+    message = "#{Job.label(job)} of batch #{batch} is a duplicate, because job #{holder} holds its unique key"
 
     if match?(%{duplicates: :error}, filling(batch)),
       do: raise(%{Error.new(:conflict, message) | type: "duplicate", holder: holder, job: job}),
-      else: Logger.warning("kathikon: #{message}. The batch does not wait for that job.")
+      else: :ok
   end
 
   def check_duplicate!(_, _), do: :ok

@@ -71,9 +71,9 @@ defmodule Kathikon.Enqueue do
     end
   end
 
-  defp rejected(job, %{type: "duplicate", holder: holder}) do
+  defp rejected(job, %{type: "duplicate", holder: holder, member: member}) do
     Batch.check_duplicate!(job, holder)
-    {:ok, %{job | id: holder, outcome: :duplicate}}
+    {:ok, %{job | id: member || holder, outcome: :duplicate}}
   end
 
   defp rejected(job, error), do: {:error, %{error | job: job}}
@@ -136,7 +136,8 @@ defmodule Kathikon.Enqueue do
     summary = Enum.reduce(response["ids"] || [], summary, &put_id(&2, job_of.(&1).id, &1["id"]))
     errors = for problem <- response["errors"], do: {job_of.(problem), Error.from_response(problem["status"], problem)}
     {full, others} = Enum.split_with(errors, &(elem(&1, 1).reason == :full))
-    handle_error = fn {job, error}, summary -> count(rejected(job, error), job, summary, jobs) end
+    # The summary names the holder of each duplicate, even of a member.
+    handle_error = fn {job, error}, summary -> count(rejected(job, %{error | member: nil}), job, summary, jobs) end
 
     case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), names)) do
       nil -> reduce_ok(errors, summary, handle_error)

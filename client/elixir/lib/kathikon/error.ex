@@ -18,11 +18,11 @@ defmodule Kathikon.Error do
     * `:gone` - some results are missing.
 
   `type` is the API's error type, and `status` is the HTTP status or 0. `field` names the invalid
-  field, and `holder` is the id of the job holding the unique key. `job` holds the job or jobs
-  that were sent or awaited.
+  field, and `holder` is the id of the job holding the unique key. `member` is the id of a duplicate
+  that waits for the holder in its batch. `job` holds the job or jobs that were sent or awaited.
   """
 
-  defexception [:reason, :message, :field, :holder, :job, type: "", status: 0]
+  defexception [:reason, :message, :field, :holder, :member, :job, type: "", status: 0]
 
   @type refusal() :: :invalid | :refused | :not_found | :conflict | :full
   @type t() :: %Kathikon.Error{
@@ -32,6 +32,7 @@ defmodule Kathikon.Error do
           status: non_neg_integer(),
           field: String.t() | nil,
           holder: String.t() | nil,
+          member: String.t() | nil,
           job: Kathikon.Job.t() | [Kathikon.Job.t()] | nil
         }
 
@@ -49,7 +50,8 @@ defmodule Kathikon.Error do
       type: String.replace_prefix(problem["type"] || "", "urn:kathikon:", ""),
       status: status,
       field: problem["field"],
-      holder: problem["holder"]
+      holder: problem["holder"],
+      member: problem["member"]
     }
   end
 end

@@ -29,11 +29,12 @@ defmodule Kathikon.Jobs do
   @spec waiting() :: [atom()]
   def waiting, do: @waiting
 
-  @doc "Returns the job that holds the key in the `:unique` option, or `nil`. `:queue` limits the search."
+  @doc "Returns the job that holds the key in the `:unique` option, or `nil`. `:queue` and `:worker` limit the search."
   @spec find(keyword()) :: {:ok, Job.t() | nil} | Kathikon.error()
   def find(opts) do
-    client = Options.client!(opts, [:unique, :queue])
-    query = [key: Options.text!(opts[:unique], :unique), queue: "#{opts[:queue]}"]
+    client = Options.client!(opts, [:unique, :queue, :worker])
+    task = for {:worker, worker} when worker != nil <- opts, do: {:worker, elem(condition({:worker, worker}), 1)}
+    query = [key: Options.text!(opts[:unique], :unique), queue: "#{opts[:queue]}"] ++ task
     response = Kathikon.request("GET", "/v1/unique", nil, client: client, query: query)
     with {:ok, %{"job" => job}} <- response, do: {:ok, job && Job.from_response(job)}
   end

@@ -200,19 +200,19 @@ func TestARepeatedBatchDoesNotWarnInTheRecorder(t *testing.T) {
 	expect(t, "false", log.has("was closed"))
 }
 
-func testDuplicateMembers(t *testing.T, _ *kathikon.Client) {
-	ctx, log := soon(t), &lines{}
-	client := clientOf(t, kathikon.Config{URL: nodeURL, Log: log})
+func testDuplicateMembers(t *testing.T, client *kathikon.Client) {
+	ctx := soon(t)
 	task := kathikon.NewTask[any, any]("unique", kathikon.Options{Queue: "duplicates", Unique: "held"})
 	holder := must(task.Enqueue(ctx, client, nil)).ID
 	must(client.Batch(ctx, kathikon.NewBatch{Duplicates: "error"}, func(batch *kathikon.Batch) error {
 		_, single := task.Enqueue(ctx, client, nil, kathikon.Options{Batch: batch.ID})
 		_, bulk := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(nil)})
-		expect(t, "true true false", errors.Is(single, kathikon.ErrConflict), errors.Is(bulk, kathikon.ErrConflict), log.has(holder))
+		expect(t, "true true", errors.Is(single, kathikon.ErrConflict), errors.Is(bulk, kathikon.ErrConflict))
 		return nil
 	}))
 	must(client.Batch(ctx, kathikon.NewBatch{}, func(batch *kathikon.Batch) error {
-		expect(t, "duplicate true", must(batch.Enqueue(ctx, task.Job(nil))).Outcome, log.has(holder))
+		member := must(batch.Enqueue(ctx, task.Job(nil)))
+		expect(t, "duplicate false scheduled", member.Outcome, member.ID == holder, must(client.Get(ctx, member.ID)).State)
 		return nil
 	}))
 }

@@ -7,11 +7,12 @@ module Kathikon
   # - `status`: the HTTP status, or 0 if no node responded.
   # - `field`: the name of the invalid field.
   # - `holder`: the id of the job holding the unique key.
+  # - `member`: the id of a duplicate that waits for the holder in its batch.
   # - `job`: for OutcomeUnknown, the job or jobs that may have been stored. For JobFailed, the job's
   #   full record.
   class Error < StandardError
     attr_reader :type, :status, :field, :holder
-    attr_accessor :job
+    attr_accessor :job, :member
 
     def initialize(text = nil, type: "", status: 0, field: nil, holder: nil, job: nil)
       super(text)
@@ -83,5 +84,6 @@ module Kathikon
     kind = ERROR_CLASSES.fetch(status) { status >= 500 ? Error : Invalid }
     text = problem["detail"] || problem["title"] || "HTTP status #{status}"
     kind.new(text, status: status, field: problem["field"], type: problem["type"].to_s.delete_prefix("urn:kathikon:"), holder: problem["holder"])
+        .tap { |error| error.member = problem["member"] }
   end
 end

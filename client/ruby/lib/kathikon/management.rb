@@ -38,8 +38,10 @@ module Kathikon
       Selection.new(self, **filters)
     end
 
-    # Returns the full record of the job that holds a unique key, or nil. `queue` limits the search.
-    def find(unique:, queue: nil) = request("GET", "/v1/unique", query: { key: unique.to_s, queue: queue.to_s })["job"]
+    # Returns the full record of the job that holds a unique key, or nil. `queue` and `task` limit the search.
+    def find(unique:, queue: nil, task: nil)
+      request("GET", "/v1/unique", query: { key: unique.to_s, queue: queue.to_s, worker: task&.to_s }.compact)["job"]
+    end
 
     # Returns a queue's "counts" by state, "paused" and settings. An unused queue has zero counts and no settings.
     def queue(name)

@@ -199,6 +199,9 @@ func manage(client *kathikon.Client, call string, a arguments) (result any, err 
 	case "results":
 		return a.results(ctx, client)
 	case "find":
+		if a.Task != nil {
+			return client.FindUniqueOf(ctx, text(a.Task), a.Unique, text(a.Queue))
+		}
 		return client.FindUnique(ctx, a.Unique, text(a.Queue))
 	case "queue":
 		return client.Queue(ctx, a.Name)
