@@ -36,7 +36,7 @@ struct load {
     /* Returns true if the promise has ended. It is called in the following step. */
     bool (*has_ended)(struct run *run, struct item item);
     bool
-        may_yield; /* A nearly full cluster may give up the promise, but no key from level 10 on. */
+        may_yield; /* A nearly full cluster may give it up, unless it is a key at level 10. */
 };
 
 struct stream {

@@ -2,7 +2,7 @@
 
 #define TOLERANCE_MS 1000u /* Synchronized clocks differ by less, so they cause no command. */
 
-/* Returns the end of the lead that will apply to the next command. */
+/* Returns the time from COMMAND_CLOCK_LEAD that will apply to the next command. */
 static uint64_t recorded_end_ms(const struct replica *r)
 {
     bool is_pending = proposer_finished(&r->proposer) < r->lead_report.entry;

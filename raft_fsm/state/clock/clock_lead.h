@@ -25,7 +25,7 @@ uint64_t clock_lead_after_call(const struct fsm *fsm, struct slice options, uint
 bool clock_lead_is_newer(const struct fsm *fsm, const struct job *job, struct slice options);
 
 /* Returns true if @job waits for a run time that was converted. Such a job also becomes due at the
- * current conversion of its requested time, which is earlier if the lead has shrunk. */
+ * current conversion of its requested time, which is earlier if the clock is less far ahead. */
 bool job_is_converted(const struct job *job);
 
 /* Add or remove the timer of a job for which job_is_converted() is true. */

@@ -39,7 +39,7 @@ passed 'a restart does not report old expiries'
 
 for key in {1..9}; do
   if [ "$key" -le 3 ]; then
-    quietly enqueue --unique "$key" --unique-until 1d
+    enqueue --unique "$key" --unique-until 1d >/dev/null || fail 'cannot enqueue'
   else
     input=$(enqueue) || fail 'cannot enqueue'
     quietly "$kathikon" enqueue reader --queue later --after "$input"
