@@ -35,8 +35,7 @@ struct load {
     bool (*holds)(struct run *run, struct item item);
     /* Returns true if the promise has ended. It is called in the following step. */
     bool (*has_ended)(struct run *run, struct item item);
-    bool
-        may_yield; /* A nearly full cluster may give it up, unless it is a key at level 10. */
+    bool may_yield; /* A nearly full cluster may give it up, unless it is a key at level 10. */
 };
 
 struct stream {
