@@ -14,8 +14,8 @@ static uint64_t recorded_end_ms(const struct replica *r)
 static uint64_t pending_gain_ms(const struct replica *r)
 {
     uint64_t accepted_ms = r->majority_clock.jump_since_ms + CLOCK_JUMP_ACCEPT_MS;
-    if (accepted_ms <= r->now.mono_ms || replica_earliest_wall_ms(r) >= replica_wall_ms(r))
-        return 0;
+    bool is_pending = replica_earliest_wall_ms(r) < replica_wall_ms(r);
+    if (!is_pending || accepted_ms <= r->now.mono_ms) return 0;
     return (accepted_ms - r->now.mono_ms) / CLOCK_LEAD_SLOWER;
 }
 

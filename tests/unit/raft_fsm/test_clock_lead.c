@@ -17,6 +17,7 @@ TEST(a_golden_snapshot_keeps_when_real_time_catches_up)
     command_encode_clock_lead(fx_next(fx), &lead);
     assert_int_equal(fx_apply(fx), KTH_OK);
     buffer_init(&bytes, 1u << 20);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread */
     if (getenv("KTH_GOLDEN_WRITE") != NULL) {
         fx_snapshot(fx->fsm, &bytes);
         (void)golden_equal(name, buffer_slice(&bytes));
