@@ -96,10 +96,8 @@ void job_export_estimate(struct job_export *export)
 bool job_export_is_follower(const struct job_export *export)
 {
     struct job_unique unique;
-    struct kth_id batch;
     return export->job.state == KTH_JOB_SCHEDULED && export->job.token == 0 && !export->holds_key &&
-           job_unique_find(options_of(export), &unique) &&
-           job_batch_find(options_of(export), &batch);
+           job_unique_find(options_of(export), &unique);
 }
 
 enum kth_status job_export_decode(struct slice record, struct job_export *export_out)

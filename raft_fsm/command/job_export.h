@@ -35,8 +35,8 @@ enum kth_status job_export_decode(struct slice record, struct job_export *export
  * scheduled job is assumed to wait for all its dependencies. */
 void job_export_estimate(struct job_export *export);
 
-/* Returns true if the job is a batch's member that waits for the holder of its unique key. The
- * record does not name the holder, so that earlier releases can read it. */
+/* Returns true if the job waits for the holder of its unique key, because it has neither started nor
+ * taken the key. The record does not name the holder, so that earlier releases can read it. */
 bool job_export_is_follower(const struct job_export *export);
 
 #endif

@@ -55,7 +55,7 @@ passed 'large arguments come as they went'
 # ---- A dump ----
 holder=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d) || fail 'enqueue'
 member=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d --batch "$("$kathikon" batch open)") || fail 'enqueue'
-"$kathikon" why "$member" | matches "$holder" || fail 'why does not name the holder'
+"$kathikon" show "$member" | matches "$holder" || fail 'show does not name the holder'
 "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'dump'
 start_node copy
 "$kathikon" cluster load --finished --without-batches "$scratch/dump" 2>"$scratch/said" || fail "load: $(cat "$scratch/said")"

@@ -91,9 +91,9 @@ class UniqueTest(ApiTest):
         self.assertEqual(self.find("")["id"], mail)
 
     def test_at_most_1000_tasks_use_one_key(self):
-        jobs = [self.body(worker=f"task{number}", unique_key=self.queue) for number in range(1000)]
+        jobs = [{"worker": f"task{number}", "queue": self.queue, "unique_key": self.queue} for number in range(1000)]
         self.good(post("/v1/jobs/enqueue", {"jobs": jobs}))
-        self.assertIn("limit of 1000 tasks", post("/v1/jobs", self.body(worker="more", unique_key=self.queue)).json["detail"])
+        self.assertIn("limit of 1000 tasks", post("/v1/jobs", {**jobs[0], "worker": "more"}).json["detail"])
         self.good(post(f"/v1/jobs/{self.find('')['id']}/cancel"))
         self.make(worker="more", unique_key=self.queue)
 
