@@ -7,7 +7,7 @@
 #include "raft_fsm/state/state.h"
 
 enum key_action {
-    KEY_IS_FREE,      /* No job stands in the way. */
+    KEY_IS_FREE,      /* The key has no holder, or one that is being cancelled. */
     KEY_IS_TAKEN,     /* The holder loses the key, but keeps its state. */
     KEY_REPLACES,     /* The holder is cancelled. */
     KEY_IS_DUPLICATE, /* The holder does the work of the new job. */
