@@ -60,7 +60,7 @@ const char *tombstone_invalid_reason(const struct tombstone *tombstone)
     if (kth_id_is_zero(&tombstone->id)) return "a removed job has no id";
     if (!ended) return "a removed job had not finished";
     if (tombstone->removed_ms > KTH_TIME_MS_MAX) return "a job was removed after the year 9999";
-    if (tombstone->zero != 0 || tombstone->is_duplicate > 1)
-        return "a tombstone has nonzero padding";
+    if (tombstone->is_duplicate > 1) return "a tombstone has an invalid duplicate flag";
+    if (tombstone->zero != 0) return "a tombstone has nonzero padding";
     return NULL;
 }

@@ -95,7 +95,8 @@ twin=$(sql "$remind")
 once
 after=$(sql "SELECT kathikon_enqueue('mail', queue => 'reminded', options => '{\"after\": [\"$twin\"]}')")
 once
-[ "$(field "$after" '"\(.state) \(.after[0])"')" = "scheduled $second" ] || fail 'the dependent of a duplicate does not wait for the holder'
+[ "$(field "$after" '"\(.state) \(.after[0])"')" = "scheduled ${second//-/}" ] ||
+  fail "the dependent of a duplicate does not wait for the holder: $("$kathikon" show "$after")"
 # A table of release 0.3.0 has the start of the transaction, which must not decide.
 sql 'ALTER TABLE kathikon_outbox ALTER created_at SET DEFAULT now()'
 last=$(replacing 2)
