@@ -135,6 +135,10 @@ SLICE_FIELD(32)
 void put_field_group_filter(struct buffer *to, const struct slice *field);
 #define get_field_group_filter(from, field) (void)(field)
 
+/* The task of QUERY_HOLDER follows the same rules. */
+void put_field_task_filter(struct buffer *to, const struct slice *field);
+#define get_field_task_filter(from, field) (void)(field)
+
 /* These prefixes work like a group filter, and are absent if they are zero. */
 struct preview_totals;
 void put_field_kept_prefix(struct buffer *to, const uint16_t *field);

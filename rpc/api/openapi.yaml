@@ -576,12 +576,13 @@ paths:
       description: |
         Requires any permission on the job's queue. A user who may only enqueue does not get the job's arguments and options.
 
-        Teams can hold the same key independently. Without `queue`, a user with an `enqueue` permission finds only jobs that were
+        Tasks and teams can hold the same key independently. Without `queue`, a user with an `enqueue` permission finds only jobs that were
         enqueued within that permission. If several jobs match, a user who may enqueue to all queues gets the holder in the shared
         namespace. Otherwise the response has the oldest job.
       parameters:
         - {name: key, in: query, required: true, description: The exact unique key, example: album-7, schema: {type: string}}
         - {name: queue, in: query, description: Only a job in this queue, schema: {type: string}}
+        - {name: worker, in: query, description: Only a job of this task, schema: {type: string}}
         - {$ref: '#/components/parameters/Payloads'}
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -2841,8 +2842,9 @@ components:
         unique_key:
           type: string
           description: |
-            A key of up to 255 bytes. While a job holds this key, a new job with the same key is rejected with 409 `duplicate`. The
-            error's `holder` is the id of the existing job
+            A key of up to 255 bytes. While a job holds this key, a new job of the same task with the same key gets 409 `duplicate`.
+            The error's `holder` is the id of the existing job. Such a job is not stored, unless it is a batch's member that waits
+            for a holder outside its batch. The error then has its id in `member`
         unique_until:
           description: |
             How long the job holds its unique key: until it is claimed (`start`), until it finishes (`done`), or for a fixed
@@ -3637,7 +3639,7 @@ components:
           additionalProperties: {$ref: '#/components/schemas/LimitUsage'}
         evicted_jobs: {type: [integer, 'null'], format: int64,
           description: 'Jobs evicted so far. The three counters are null only in a stale read of data that does not record evictions'}
-        evicted_pinned_jobs: {type: [integer, 'null'], format: int64, description: Evicted jobs whose result or timed unique key was still needed}
+        evicted_pinned_jobs: {type: [integer, 'null'], format: int64, description: Evicted jobs that were still pinned}
         evicted_batches: {type: [integer, 'null'], format: int64}
         history_since_ms: {type: [integer, 'null'], format: int64,
           description: No job that finished after this time has been evicted. Null if no eviction has been counted}
@@ -3842,4 +3844,5 @@ components:
         line: {type: integer, format: int64, description: 'The line number in the request, starting at 1'}
         id: {$ref: '#/components/schemas/Id', description: The id of the job}
         holder: {$ref: '#/components/schemas/Id', description: The job that holds the unique key}
+        member: {$ref: '#/components/schemas/Id', description: The id of a duplicate that is stored in its batch and waits for the holder}
         done: {type: string, enum: ['no', maybe], description: 'Whether the request took effect. If the value is `maybe`, retry the request to find out'}

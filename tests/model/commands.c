@@ -664,6 +664,9 @@ static void put_command(struct commands *commands, const struct model *model, st
         put_operate(commands, to);
     } else if (choice < 96) {
         commands_put_user(commands, to);
+    } else if (choice == 96 && commands->wall_ms % 2 == 0) {
+        const struct command_clock_lead lead = {commands->wall_ms + 8 * some_delay_ms(commands)};
+        command_encode_clock_lead(to, &lead);
     } else if (choice < 98) {
         command_encode_tick(to);
     } else if (choice < 99 && percent(commands, 50)) {
@@ -743,6 +746,9 @@ void commands_entry(struct commands *commands, const struct model *model, struct
             command_encode_level(entry, &(struct command_level){.level = commands->level});
         } else if (commands->crashes_often && percent(commands, 50)) {
             put_crash(commands, model, entry);
+        } else if (commands->contests_keys && percent(commands, 50)) {
+            const struct slice queue = some_queue(commands);
+            commands_put_key(commands, model, numbered_id(++commands->ids, 1), queue, entry);
         } else if (commands->redrives_often && percent(commands, 20)) {
             put_redrive(commands, model, entry);
         } else {

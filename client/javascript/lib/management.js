@@ -24,8 +24,9 @@ export class Management {
   }
 
   async find(options) {
+    checkNames(options, ["unique", "queue", "task", "signal"], "find");
     const query = {key: nonempty("unique", options.unique), queue: "queue" in options ? nonempty("queue", options.queue) : ""};
-    checkNames(options, ["unique", "queue", "signal"], "find");
+    if ("task" in options) query.worker = nonempty("task", options.task);
     return (await this.request("GET", "/v1/unique", undefined, query, {signal: options.signal})).job;
   }
 

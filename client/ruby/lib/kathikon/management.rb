@@ -38,10 +38,11 @@ module Kathikon
       Selection.new(self, **filters)
     end
 
-    # Returns the full record of the job that holds a unique key, or nil. `queue` limits the search.
-    def find(unique:, queue: (any_queue = true))
-      raise ArgumentError, "queue: expected a non-empty String, not #{queue.inspect}" if queue.to_s.empty?
-      request("GET", "/v1/unique", query: { key: unique.to_s, queue: any_queue ? "" : queue.to_s })["job"]
+    # Returns the full record of the job that holds a unique key, or nil. `queue` and `task` limit the search.
+    def find(unique:, **filters)
+      Settings.check_options(filters, %i[queue task], "find")
+      filters.each { |name, value| raise ArgumentError, "#{name}: expected a non-empty String, not #{value.inspect}" if value.to_s.empty? }
+      request("GET", "/v1/unique", query: { key: unique.to_s, queue: filters[:queue].to_s, worker: filters[:task]&.to_s }.compact)["job"]
     end
 
     # Returns a queue's "counts" by state, "paused" and settings. An unused queue has zero counts and no settings.

@@ -64,6 +64,11 @@ void example_lost_member(struct buffer *to)
     command_encode_lost_member(to, &(struct command_lost_member){3, slice_text("queue3:7700")});
 }
 
+void example_clock_lead(struct buffer *to)
+{
+    command_encode_clock_lead(to, &(struct command_clock_lead){1700000000000});
+}
+
 void example_query_lost_members(struct buffer *to)
 {
     command_encode_query_plain(to, QUERY_LOST_MEMBERS);
@@ -95,6 +100,12 @@ void example_query_preview(struct buffer *to)
 void example_query_holder(struct buffer *to)
 {
     const struct query_holder query = {.key = slice_text("album-7"), .queue = slice_text("mail")};
+    command_encode_query_holder(to, &query);
+}
+
+void example_query_holder_task(struct buffer *to)
+{
+    const struct query_holder query = {.key = slice_text("album-7"), .task = slice_text("scan")};
     command_encode_query_holder(to, &query);
 }
 

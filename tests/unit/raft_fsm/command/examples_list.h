@@ -74,6 +74,7 @@
     X(import)               \
     X(split)                \
     X(lost_member)          \
+    X(clock_lead)           \
     X(query_lost_members)   \
     X(query_job_row)        \
     X(query_cause)          \
@@ -81,6 +82,7 @@
     X(query_causes_2)       \
     X(query_preview)        \
     X(query_holder)         \
+    X(query_holder_task)    \
     X(query_export)         \
     X(enqueue_rules)        \
     X(query_search_4)       \
