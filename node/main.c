@@ -11,6 +11,7 @@
 #include "node/log/log.h"
 #include "node/node.h"
 #include "node/offline/offline.h"
+#include "node/path_check.h"
 #include "node/system/heap_prefault.h"
 #include "node/system/process.h"
 #include "node/version.h"
@@ -89,6 +90,7 @@ static enum node_exit check(void)
     /* Reload the certificates, because a reload also checks whether they have expired. */
     if (status == KTH_OK && tls != NULL) status = tls_reload(tls, &err);
     tls_free(tls);
+    if (status == KTH_OK) status = path_check(&process.config, &err);
     if (status == KTH_OK) return NODE_EXIT_OK;
     (void)fprintf(stderr, "kathikond: %s\n", err.text);
     return NODE_EXIT_CONFIG;

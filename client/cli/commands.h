@@ -81,6 +81,7 @@
     HEADING("cluster operations") \
     X(cluster_status)             \
     X(cluster_wait)               \
+    X(cluster_can_stop)           \
     X(cluster_add)                \
     X(cluster_remove)             \
     X(cluster_replace)            \

@@ -11,8 +11,7 @@ spec:
     matchLabels: {app: kathikon-relay}
   template:
     metadata:
-      # The network policy admits pods with the kathikon-client label.
-      labels: {app: kathikon-relay, kathikon-client: "yes"}
+      labels: {app: kathikon-relay}
     spec:
       terminationGracePeriodSeconds: 20
       securityContext:

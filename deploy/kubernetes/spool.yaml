@@ -13,8 +13,7 @@ spec:
     matchLabels: {app: shop}
   template:
     metadata:
-      # The network policy admits pods with the kathikon-client label.
-      labels: {app: shop, kathikon-client: "yes"}
+      labels: {app: shop}
     spec:
       terminationGracePeriodSeconds: 20
       securityContext:

@@ -131,7 +131,7 @@ groups:
           summary: "The cluster has never been backed up, or not in the last week"
           description: "Enable nightly backups. See docs/operations/backup.md."
       - alert: KathikonBackupFailed
-        # The nodes cannot know whether a backup was verified and uploaded. This rule needs node_exporter with its systemd
+        # This rule reports a failed run at once, while KathikonNoBackup waits 36 hours. It needs node_exporter with its systemd
         # collector, or kube-state-metrics. A CronJob whose runs hang until the next one is due is always active, so the last
         # condition looks for a success since the run that was scheduled six hours ago, which is the deadline of a run.
         expr: >-

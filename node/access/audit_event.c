@@ -6,6 +6,7 @@
 
 #include "node/access/scoped_ids.h"
 #include "rpc/json/user_json.h"
+#include "raft_fsm/command/queries/backup_offsets.h"
 
 /* An audit event that is being formatted as text or JSON. */
 struct line {
@@ -283,6 +284,7 @@ void audit_event_put_json(struct json_out *json, const struct caller *caller,
 
 bool audit_event_has_outcome(const struct command *command)
 {
-    bool first = command->type != QUERY_BACKUP || command->query_backup.offset == 0;
+    bool first = command->type != QUERY_BACKUP || command->query_backup.offset == 0 ||
+                 command->query_backup.offset == BACKUP_OFFSET_PENDING;
     return command_is_audited(command->type) && first;
 }

@@ -4,6 +4,7 @@
 #include "node/storage/snapshot_file.h"
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/queries/backup_offsets.h"
 #include "raft_fsm/command/result.h"
 
 #define RESULT_BYTES_MAX (BACKUP_PIECE_BYTES + SNAPSHOT_PIECE_MAX + 4096u)
@@ -148,7 +149,9 @@ static void read_done(struct disk_work *work)
     }
     bool is_complete =
         backup->status == KTH_OK && backup->file_bytes > 0 && backup->end == backup->file_bytes;
-    if (request != NULL && is_complete && is_intact) backup->downloaded_ms = backup->used_ms;
+    if (request != NULL && is_complete && is_intact && !backup->is_pending) {
+        backup->counted_ms = backup->used_ms;
+    }
     if (request != NULL) request->answer(request, KTH_OK, buffer_slice(&backup->result));
     bool over = backup->status != KTH_OK || backup->reader == NULL;
     if (over || backup->owner->disk == NULL) backup_free(backup);
@@ -282,8 +285,13 @@ enum kth_status backups_query(struct backups *backups, struct replica *replica,
     backup->payload_dir = replica_payload_dir(replica);
     backup->again = backup->accepts_damage = false;
     backup->from = backup->end = 0;
-    if (query->offset == 0) {
+    backup->is_pending = query->offset == BACKUP_OFFSET_PENDING;
+    if (query->offset == 0 || backup->is_pending) {
         backup->status = snapshot_find(backup, replica, query->index);
+    } else if (query->offset == BACKUP_OFFSET_CONFIRM) {
+        backup->status = KTH_OK;
+        backup->index = backup->file_index = backup->progress = 0;
+        backup->counted_ms = backups->now_ms;
     } else {
         backup->status = error_set(&backup->err, KTH_ERR_NOT_FOUND,
                                    "cannot continue the backup because it is not in progress on "
@@ -327,7 +335,7 @@ uint64_t backups_last_download_ms(const struct backups *backups)
 {
     uint64_t last_ms = 0;
     for (size_t i = 0; i < BACKUPS_MAX; i++) {
-        if (backups->at[i].downloaded_ms > last_ms) last_ms = backups->at[i].downloaded_ms;
+        if (backups->at[i].counted_ms > last_ms) last_ms = backups->at[i].counted_ms;
     }
     return last_ms;
 }

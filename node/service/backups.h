@@ -39,6 +39,7 @@ struct backup {
     bool busy;                       /* A pool thread is using this backup. */
     bool again;                      /* The client requested the previous piece again. */
     bool accepts_damage;             /* The client has set BACKUP_ACCEPT_DAMAGE. */
+    bool is_pending;                 /* The download does not count as a backup. */
     struct disk_work work;
     struct snapshot_reader *reader; /* NULL if the file is not open. */
     struct payload_dir payload_dir;
@@ -56,7 +57,7 @@ struct backup {
     uint64_t from; /* Offset of the last piece sent. That piece ends just before `end`. */
     uint64_t end;
     uint64_t used_ms;
-    uint64_t downloaded_ms; /* When a download last finished, or 0 if none has. */
+    uint64_t counted_ms; /* When this slot last counted a backup, or 0 if it never has. */
     struct buffer result;
     enum kth_status status;
     struct error err;
@@ -84,8 +85,8 @@ bool backups_cancel(struct backups *backups, const struct service_request *reque
  * found to be corrupt. This is cheap enough to call on every iteration. */
 void backups_run(struct backups *backups, struct replica *replica, uint64_t mono_ms);
 
-/* Returns the monotonic time of the last complete download, or 0 if there was none since
- * startup. */
+/* Returns the monotonic time of the last complete download that was not pending, or of the last
+ * confirmation if that is later. Returns 0 if there was neither since startup. */
 uint64_t backups_last_download_ms(const struct backups *backups);
 
 /* Releases all backups. No requests may be pending. Call this before closing the disk, because

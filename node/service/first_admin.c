@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "rpc/client/values/token.h"
+#include "node/service/first_admin_file.h"
 
 #define NAME     "admin"
 #define RETRY_MS 200u
@@ -60,24 +60,6 @@ static void log_obstacle(struct first_admin *first, const struct error *why)
     first->service->on_line(first->service->context, 0, true, text);
 }
 
-/* Reads the access token and stores its hash in @hash. Returns false if the file is missing or
- * invalid. The node keeps rejecting clients until the file is fixed. */
-static bool read_hash(struct first_admin *first, uint8_t hash[SECRET_HASH_BYTES])
-{
-    struct token token = {.size = 0};
-    struct error err;
-    bool good = token_read(first->path, &token, &err) == KTH_OK;
-    if (good && !secret_hash(token_slice(&token), hash)) {
-        good = false;
-        (void)error_set(&err, KTH_ERR_INVALID,
-                        "the first_admin file does not contain a user's access token: generate a "
-                        "token with 'kathikon token'");
-    }
-    token_wipe(&token);
-    if (!good) log_obstacle(first, &err);
-    return good;
-}
-
 /* Proposes the commands that create `anonymous` and `admin`. The command that leaves `anonymous`
  * without permissions comes first, so anonymous clients get no access even if only that command
  * commits. */
@@ -92,10 +74,13 @@ static void create_users(struct first_admin *first)
         .name = slice_text(NAME),
         .rights = slice_of(all, sizeof(all)),
     };
-    struct error ignored;
-    if (!read_hash(first, admin.hash)) return;
+    struct error err;
+    if (first_admin_file_read(first->path, admin.hash, &err) != KTH_OK) {
+        log_obstacle(first, &err); /* The node keeps rejecting clients until the file is fixed. */
+        return;
+    }
     if (first->self == NULL &&
-        caller_new_superuser(first->service->node_id, &first->self, &ignored) != KTH_OK) {
+        caller_new_superuser(first->service->node_id, &first->self, &err) != KTH_OK) {
         return;
     }
     (void)snprintf(first->self->client, sizeof(first->self->client), "first_admin");

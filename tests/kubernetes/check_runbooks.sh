@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # Runs the commands of the Kubernetes page and of the runbooks for pods verbatim, and checks after each runbook that the cluster has
 # exactly the expected jobs. The API server, the scheduler and the controllers are real. machines/ replaces the kubelets.
+#
+# With KTH_RELEASE, which check_from_release.sh sets, the previous release installs the cluster. With KTH_LAST_CHECK, the run ends after
+# the first check whose description contains that text.
 # shellcheck source=tests/kubernetes/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 guide=$root/docs/operations/kubernetes.md runbooks=$root/docs/runbooks/kubernetes.md
@@ -8,9 +11,17 @@ guide=$root/docs/operations/kubernetes.md runbooks=$root/docs/runbooks/kubernete
 # ---- The machines, the object store and the operator's workstation ----
 
 mkdir image store operator
-cp "$kathikond" "$kathikon" "$(command -v rclone)" image || fail 'rclone is not in the PATH: run this check with make k8scheck'
-cp "$root/deploy/backup" image/kathikon-backup
-cp "$root/deploy/tls/make-certs" image/kathikon-make-certs
+cp "$(command -v rclone)" image || fail 'rclone is not in the PATH: run this check with make k8scheck'
+# Replaces the files instead of overwriting them, so running pods keep their programs.
+fill_image() { # KATHIKOND KATHIKON BACKUP MAKE_CERTS
+  local name
+  for name in kathikond kathikon kathikon-backup kathikon-make-certs; do
+    quietly cp --remove-destination "$1" "$scratch/image/$name"
+    shift
+  done
+}
+programs=("$kathikond" "$kathikon" "$root/deploy/backup" "$root/deploy/tls/make-certs")
+fill_image "${programs[@]}"
 quietly mount --mkdir -t tmpfs tmpfs /run/netns
 echo "nameserver $gateway"$'\nsearch jobs.svc.cluster.local cluster.local' >resolv.conf
 quietly mount --bind resolv.conf /etc/resolv.conf
@@ -48,9 +59,11 @@ commands_of() { # PAGE HEADING
   awk -v heading="$2" '/^```/ { inside = $0 == "```sh run" && section == heading; fenced = !fenced; next }
     !fenced && sub(/^#+ /, "") { section = $0 } inside' "$1"
 }
-eval "$(commands_of "$runbooks" 'Recovery requests')"
-export -f recover
-echo 'Recovery requests' >followed
+
+checked() { # DESCRIPTION
+  passed "$1"
+  [[ -z ${KTH_LAST_CHECK:-} || $1 != *"$KTH_LAST_CHECK"* ]] || exit 0
+}
 
 # follow PAGE HEADING: runs the commands under the heading.
 follow() {
@@ -165,8 +178,23 @@ uninstall() { # RELEASE
 
 # ---- The Kubernetes page ----
 
-sed -i 's/^settings:/&\n  hold_level: 9/' values.yaml # The cluster starts at its hold, like one of the previous release.
-follow "$guide" Install
+if [ -n "${KTH_RELEASE:-}" ]; then
+  # shellcheck source=tests/integration/shell/release.sh
+  . "$root/tests/integration/shell/release.sh"
+  release_find
+  mkdir "$scratch/released"
+  release_extract "$scratch/released" deploy
+  quietly tar -czf kathikon-chart-current.tgz --dereference -C "$scratch/released/deploy/helm" kathikon
+  fill_image "$KTH_RELEASE"/{sbin/kathikond,bin/kathikon} "$scratch"/released/deploy/{backup,tls/make-certs}
+  follow "$guide" Install
+  connect
+  expect_cluster 3
+  fill_image "${programs[@]}"
+  cp "$chart" .
+fi
+sed -i 's/^settings:/&\n  hold_level: 9/' values.yaml # The cluster stays at the level of the previous release.
+if [ -n "${KTH_RELEASE:-}" ]; then under_load "$runbooks" Upgrade; else follow "$guide" Install; fi
+follow "$runbooks" 'Recovery requests'
 connect
 expect_cluster 3
 expect_no_anonymous_access
@@ -174,11 +202,11 @@ zones=$(for machine in $(kubectl get pods kathikon-{0,1,2} --output 'jsonpath={.
   kubectl get node "$machine" --output 'jsonpath={.metadata.labels.topology\.kubernetes\.io/zone}{"\n"}'
 done | sort -u | wc -l)
 [ "$zones" -eq 3 ] || fail "the nodes are in $zones zones"
-passed 'the installation gives three voters in three zones, with TLS and without anonymous access'
+checked 'the installation gives three voters in three zones, with TLS and without anonymous access'
 
 follow "$guide" 'Connect clients'
 quietly curl --fail --silent --show-error --cacert ca.crt --header "Authorization: Bearer $(<admin.token)" https://kathikon-http.jobs.svc:7680/v1/queues/mail
-passed 'a client pod enqueues a job, and the HTTP service serves the API'
+checked 'a client pod enqueues a job, and the HTTP service serves the API'
 
 pods=$(pod_ids)
 follow "$guide" Monitoring
@@ -192,7 +220,7 @@ quietly kubectl label service --all --overwrite --field-manager=argocd app.kuber
 selector=$(kubectl get servicemonitor kathikon --output json | jq -r '.spec.selector.matchLabels | to_entries | map("\(.key)=\(.value)") | join(",")')
 [ "$(kubectl get services --selector "$selector" --output name)" = service/kathikon ] || fail "$selector does not select only the headless service"
 quietly kubectl label service --all --overwrite app.kubernetes.io/instance=kathikon
-passed "the ServiceMonitor can scrape a node, and finds its service even if Argo CD has changed the instance label"
+checked "the ServiceMonitor can scrape a node, and finds its service even if Argo CD has changed the instance label"
 
 follow "$guide" 'Rotate or revoke an access token'
 mv mailer.token revoked.token
@@ -204,12 +232,12 @@ kathikon --token-file revoked.token whoami >"$scratch/out" 2>&1 && fail 'a revok
 expect_text "$scratch/out" 'no user has access token'
 has_logged "$(kubectl get jobs --output name)" setup "user 'mailer' does not work" || fail 'the setup job does not report the revoked token'
 sed -i 's/^  mailer:/&\n    existingSecret: mailer-2/' values.yaml
-passed 'a revoked token stays revoked after an upgrade and a rollback'
+checked 'a revoked token stays revoked after an upgrade and a rollback'
 
 quietly kubectl delete secret kathikon-tls
 for pod in kathikon-{0,1,2}; do within 60 has_logged "$pod" kathikond event=certificates_read || fail "$pod ignores a new certificate"; done
 expect_cluster 3
-passed 'the nodes load a renewed certificate'
+checked 'the nodes load a renewed certificate'
 
 # ---- Runbooks for a working cluster ----
 
@@ -219,7 +247,7 @@ quietly kubectl exec kathikon-0 -- kathikon cluster transfer 5
 under_load "$runbooks" 'Scale down'
 expect_cluster 3
 [ "$(pod_ids)" = "$pods" ] || fail 'scaling, a new user or a new certificate restarted a pod'
-passed "scaling up, and scaling down with the leader's pod, restart no other pod and fail no enqueue"
+checked "scaling up, and scaling down with the leader's pod, restart no other pod and fail no enqueue"
 
 within 60 rclone mkdir store:backups 2>"$scratch/out" || fail "the object store does not work: $(tail "$scratch/out" "$scratch/logs/store")"
 under_load "$guide" Backups
@@ -231,20 +259,20 @@ under_load "$runbooks" Upgrade
 [ "$(kubectl get pods kathikon-{0,1,2} --output json | jq '[.items[].spec.containers[0].image | select(endswith(":99.0.0"))] | length')" -eq 3 ] ||
   fail 'a pod still has the old image'
 expect_cluster 3
-passed 'two rolling upgrades fail no enqueue'
+checked 'two rolling upgrades fail no enqueue'
 
 kathikon --token-file admin.token --yes cluster upgrade >"$scratch/out" 2>&1 && fail 'the level rose despite the hold'
 expect_text "$scratch/out" hold_level
 under_load "$runbooks" 'Raise the feature level'
 kathikon --token-file admin.token --json stats | jq -e '.level == .level_known' >/dev/null || fail 'the level did not rise'
-passed 'the hold survives upgrades, and the level rises once the hold is removed'
+checked 'the hold survives upgrades, and the level rises once the hold is removed'
 
 quietly helm upgrade kathikon kathikon-chart-*.tgz --values values.yaml --set settings.election_timeout=1
 within 60 has_logged kathikon-2 kathikond KATHIKON_ELECTION_TIMEOUT || fail 'kathikon-2 does not report the invalid setting'
 enqueue || fail 'an invalid setting stopped the cluster'
 quietly helm rollback kathikon --wait --wait-for-jobs
 expect_cluster 3
-passed 'an invalid setting stops one pod, and a rollback repairs it'
+checked 'an invalid setting stops one pod, and a rollback repairs it'
 
 under_load "$runbooks" 'Grow the volumes'
 within 60 evict kathikon-0 || fail "a healthy cluster allows no eviction: $(cat "$scratch/out")"
@@ -254,24 +282,24 @@ under_load "$runbooks" 'Replace a lost volume'
 expect_cluster 3
 sizes=$(kubectl get pvc --output 'jsonpath={.items[*].spec.resources.requests.storage}')
 [ "$sizes" = '20Gi 20Gi 20Gi' ] || fail "the volumes have grown to 20Gi, but the claims request $sizes"
-passed 'the disruption budget protects the majority, and a lost volume is replaced with one of the new size'
+checked 'the disruption budget protects the majority, and a lost volume is replaced with one of the new size'
 
 quietly kubectl delete pvc data-kathikon-2 --wait=false
 quietly kubectl delete pod kathikon-2
 quietly kubectl exec kathikon-0 -- kathikon --timeout 10m cluster replace 3 kathikon-2.kathikon.jobs.svc:7700
 expect_cluster 3
-passed 'cluster replace works even though the pod rebuilds itself'
+checked 'cluster replace works even though the pod rebuilds itself'
 
 echo garbage >"$(volume_of kathikon-1)/node/identity"
 quietly kubectl delete pod kathikon-1
 within 60 has_logged kathikon-1 kathikond identity || fail 'kathikon-1 does not report its corrupt data'
 follow "$runbooks" 'Rebuild a node'
 expect_cluster 3
-passed 'a node that cannot start is rebuilt'
+checked 'a node that cannot start is rebuilt'
 
 # ---- Requests that must change nothing ----
 
-quietly recover inspect kathikon-2
+quietly ./recover inspect kathikon-2
 cluster=$(jq -rR 'fromjson? | .cluster' "$scratch/out")
 request 1 "force-new-cluster $cluster" kathikon-2
 within 60 has_logged kathikon-2 recovery 'the forced recovery was rejected' || fail 'a forced recovery of a working cluster was not rejected'
@@ -286,7 +314,7 @@ for case in 'restore missing.kth|missing.kth' 'restore corrupt.kth|cannot restor
   quietly kubectl delete configmap kathikon-recovery
   expect_cluster 3
 done
-passed 'a needless, repeated or invalid request leaves the data in place'
+checked 'a needless, repeated or invalid request leaves the data in place'
 
 # ---- Disasters ----
 
@@ -295,7 +323,7 @@ lose_volume kathikon-1
 lose_volume kathikon-2
 follow "$runbooks" 'Lost majority'
 expect_cluster 3
-passed 'a forced recovery keeps all jobs of the surviving node'
+checked 'a forced recovery keeps all jobs of the surviving node'
 
 quietly kathikon --token-file admin.token user set anonymous cluster
 follow "$guide" 'Take a backup now'
@@ -313,17 +341,17 @@ expect_cluster 3
 expect_no_anonymous_access
 [ "$(kubectl get cronjob kathikon-backup --output 'jsonpath={.spec.suspend}')" = false ] || fail 'the backups stay suspended'
 [ -s "$(echo "$(volume_of kathikon-0)"/node.before-*/identity)" ] || fail 'the restore did not keep the previous data'
-passed 'a restore returns the cluster to the backup, but does not let anonymous clients back in'
+checked 'a restore returns the cluster to the backup, but does not let anonymous clients back in'
 
 # This variant of the runbook keeps the old kathikon-2 running until a restored node has met it.
-sed 's/^\(recover "restore .*"\) kathikon-0 kathikon-1 kathikon-2/\1 kathikon-0 kathikon-1\
+sed 's/^\(.\/recover "restore .*"\) kathikon-0 kathikon-1 kathikon-2/\1 kathikon-0 kathikon-1\
 until kubectl logs kathikon-0 | grep event=folder_empty; do sleep 1; done\
 \1 kathikon-2/' "$runbooks" >slow-shutdown.md
 follow slow-shutdown.md 'Restore a backup'
 expect_text "$scratch/out" event=folder_empty
 cp backed-up expected
 expect_cluster 3
-passed 'a restore succeeds even if an old node is slow to shut down'
+checked 'a restore succeeds even if an old node is slow to shut down'
 
 uninstall kathikon
 quietly kubectl delete secret kathikon-tls kathikon-ca
@@ -336,7 +364,7 @@ follow "$guide" 'Use your own certificate'
 quietly helm install kathikon kathikon-chart-*.tgz --values values.yaml --wait --wait-for-jobs
 cp certs/ca.crt ca.crt
 expect_cluster 3
-passed 'a new installation with an existing certificate has the same jobs and tokens'
+checked 'a new installation with an existing certificate has the same jobs and tokens'
 
 uninstall kathikon
 quietly kubectl delete pvc --all
@@ -344,18 +372,18 @@ quietly kubectl delete secret kathikon-admin kathikon-user-mailer
 sed -i 's/^replicas:.*/replicas: 5/; /existingSecret: mailer-2/d' values.yaml
 quietly helm install kathikon kathikon-chart-*.tgz --values values.yaml --wait --wait-for-jobs
 connect
-sed 's/^recover "restore .* kathikon-2/& kathikon-3 kathikon-4/' "$runbooks" >five-nodes.md
+sed 's/^.\/recover "restore .* kathikon-2/& kathikon-3 kathikon-4/' "$runbooks" >five-nodes.md
 follow five-nodes.md 'Restore a backup'
 cp backed-up expected
 expect_cluster 5
-passed 'a backup is restored into a new installation that has five nodes and new tokens'
+checked 'a backup is restored into a new installation that has five nodes and new tokens'
 
 lose_volume kathikon-2
 lose_volume kathikon-4
 sed -E 's/^  kubectl delete (pvc|pod) (data-)?kathikon-2/& \2kathikon-4/' "$runbooks" >two-lost.md
 under_load two-lost.md 'Replace a lost volume'
 expect_cluster 5
-passed 'an initial member and an added member rebuild themselves at the same time'
+checked 'an initial member and an added member rebuild themselves at the same time'
 
 quietly kubectl exec kathikon-0 -- kathikon cluster transfer 4 # The leader has every acknowledged job.
 fourth=$(machine_of kathikon-3) fifth=$(machine_of kathikon-4)
@@ -378,18 +406,18 @@ quietly kubectl describe pod kathikon-3
 expect_text "$scratch/out" 'anti-affinity rules'
 follow "$runbooks" 'Free the machine of a pending pod'
 within 120 is_scheduled kathikon-3 || fail 'kathikon-3 does not get its machine back'
-passed 'a pod gets its machine back from a pod with a new volume'
+checked 'a pod gets its machine back from a pod with a new volume'
 
 sed 's/kathikon-0/kathikon-3/; s/^for node in 2 3/for node in 1 2 3 5/
   /do kubectl delete pvc/d; s/\[2, 3\]/[1, 2, 3, 5]/' "$runbooks" >three-empty.md
 follow three-empty.md 'Lost majority'
 expect_cluster 5
-passed 'the jobs are recovered from the fourth pod after the first three have formed an empty cluster'
+checked 'the jobs are recovered from the fourth pod after the first three have formed an empty cluster'
 
 uninstall kathikon
 quietly helm install plain-kathikon kathikon-chart-*.tgz --set tls.enabled=false --wait --wait-for-jobs
 quietly kubectl exec plain-kathikon-1 -- kathikon cluster wait
-passed 'a cluster works without TLS'
+checked 'a cluster works without TLS'
 
 uninstall plain-kathikon
 name=kathikon-$(printf %036d 0) namespace=jobs-$(printf %058d 0)
@@ -399,9 +427,9 @@ quietly kubectl config set-context --current --namespace "$namespace"
 quietly helm install "$name" kathikon-chart-*.tgz --set replicas=5 --wait --wait-for-jobs \
   --set podSecurityContext.runAsUser=1000680000,podSecurityContext.runAsGroup=0,podSecurityContext.fsGroup=1000680000
 quietly kubectl exec "$name-4" -- kathikon cluster wait
-passed "a cluster works with the longest names, OpenShift's user ids and the restricted Pod Security level"
+checked "a cluster works with the longest names, OpenShift's user ids and the restricted Pod Security level"
 
 [ ! -s "$scratch/logs/machines" ] || fail "the machines report: $(cat "$scratch/logs/machines")"
 awk '/^#+ / { sub(/^#+ /, ""); section = $0 } /^```sh run/ { print section }' "$guide" "$runbooks" | grep -vxFf followed &&
   fail 'this check does not run the commands of these sections'
-passed 'all commands of both pages have run, and no pod was killed by a probe or a deadline'
+checked 'all commands of both pages have run, and no pod was killed by a probe or a deadline'

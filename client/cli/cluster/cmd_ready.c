@@ -263,11 +263,6 @@ static int ready_run(struct cli *cli)
     uint64_t limit_ms = wait_ms > REQUEST_MS_MIN ? wait_ms : REQUEST_MS_MIN;
     if (cli->timeout_ms > limit_ms) cli->timeout_ms = (uint32_t)limit_ms;
     if (!cli_connect(cli)) return CLI_USAGE;
-    if (cli->lists_rival_clusters && wait.address == NULL) {
-        cli_message("cluster wait: cannot tell which cluster to wait for. If these nodes should "
-                    "form one cluster, check their members settings and data directories");
-        return CLI_REFUSED;
-    }
     wait.client = cli->client;
     int code = wait_for(cli, &wait);
     return code == CLI_OK ? report(cli, &wait) : code;

@@ -4,7 +4,7 @@
  * load_import.c stores jobs in their state. If the cluster or the user's permissions do not allow
  * that, load_enqueue.c enqueues the jobs again instead. load_existing.c checks the jobs whose ids are
  * taken. load_settings.c loads queues and schedules. load_sort.c orders the jobs that have
- * dependencies. */
+ * dependencies. load_held.c retries the jobs that a merge has held. */
 #ifndef KTH_CLIENT_CLI_DUMP_LOAD_H
 #define KTH_CLIENT_CLI_DUMP_LOAD_H
 
@@ -58,6 +58,7 @@ struct load {
     bool jobs_only;
     bool finished;        /* Load finished jobs too. */
     bool partial;         /* Accept a truncated dump, and skip lines that are not JSON. */
+    bool retries_held;    /* After a dry run, retry the jobs that are already held. */
     uint8_t flags;        /* IMPORT_DRY_RUN and IMPORT_RUN. */
     uint64_t split_at_ms; /* From --split-at, or 0. */
 
@@ -85,6 +86,9 @@ struct load {
     struct temporary_file deferred; /* The jobs to send again in the next pass. */
     uint64_t deferred_count;
     bool changed; /* A deferred job was modified, so the next pass may succeed in storing it. */
+
+    struct buffer held_jobs; /* Only load_held.c reads these two buffers. */
+    struct buffer held_edges;
 
     uint64_t outcomes[IMPORT_OUTCOME_COUNT];
     uint64_t ended;          /* Finished jobs that were skipped. */
@@ -165,6 +169,14 @@ enum kth_status load_scan(struct load *load);
 /* Checks the jobs that were just sent and already existed, and returns the status. Rejects a job
  * whose id belongs to a different job, and names a job that an earlier request has held. */
 enum kth_status load_check_existing(struct load *load);
+
+/* ---- load_held.c ---- */
+
+/* Records that the job @dumped, which has @state in its dump, is held in the cluster. */
+void load_held_add(struct load *load, const struct kth_job *dumped, int state);
+
+/* Retries the recorded jobs, and returns the exit code. */
+int load_held_retry(struct load *load);
 
 /* ---- load_sort.c ---- */
 

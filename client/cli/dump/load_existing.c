@@ -78,11 +78,14 @@ static bool is_held(const struct kth_job *job)
                        slice_text(IMPORT_ERROR_HELD));
 }
 
-static void report_if_held(const struct kth_job *here)
+static void report_held(struct load *load, const struct kth_job *dumped, int state)
 {
     char job[KTH_ID_TEXT_SIZE];
-    if (!is_held(here)) return;
-    kth_id_format(&here->id, job);
+    if (load->retries_held) {
+        load_held_add(load, dumped, state);
+        return;
+    }
+    kth_id_format(&dumped->id, job);
     cli_message("job %s is already held (loaded as cancelled); to run the job, "
                 "use `kathikon retry %s`",
                 job, job);
@@ -102,7 +105,9 @@ static enum kth_status compare(void *context, const struct job_export *here)
     if (job_import_read(line->job.line.object, JOB_FORMAT_DUMP, &dumped, &ignored)) {
         bool same = is_same(&dumped.export.job, &here->job, line->outcome == IMPORT_OTHER_CONTENT);
         line->outcome = same ? IMPORT_KNOWN : IMPORT_OTHER_CONTENT;
-        if (same && line->state < KTH_JOB_COMPLETED) report_if_held(&here->job);
+        if (same && line->state < KTH_JOB_COMPLETED && is_held(&here->job)) {
+            report_held(all->load, &dumped.export.job, line->state);
+        }
     }
     job_import_release(&dumped);
     return KTH_OK;

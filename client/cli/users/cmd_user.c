@@ -24,6 +24,7 @@
 #include "rpc/client/values/token.h"
 #include "rpc/client/values/user_rights.h"
 #include "rpc/net/secret.h"
+#include "rpc/client/values/token_hash.h"
 
 #define EXPIRES_MS_MIN 1000u
 #define EXPIRES_MS_MAX (3650ull * 24 * 60 * 60 * 1000)
@@ -384,39 +385,43 @@ const struct cli_command command_user_delete = {
 
 /* --- token --- */
 
-/* Prints the SQS access key of the access token that this process would send. */
-static int print_access_key(const struct cli *cli)
+/* Prints the SQS access key or the hash of the access token that this process would send. */
+static int print_derived(const struct cli *cli, bool is_hash)
 {
     struct credential credential;
     struct token token = {0};
     struct error err;
-    char key[SECRET_ACCESS_KEY_SIZE];
+    char text[SECRET_ACCESS_KEY_SIZE];
+    _Static_assert(sizeof(text) >= TOKEN_HASH_SIZE, "the hash must fit too");
     bool is_read =
         credential_init(&credential, &err) == KTH_OK && credential_get(&credential, &token, &err);
-    bool has_key = is_read && secret_access_key(token_slice(&token), key);
+    bool has_text = is_read && (is_hash ? token_hash_format(token_slice(&token), text)
+                                        : secret_access_key(token_slice(&token), text));
     credential_release(&credential);
     token_wipe(&token);
     if (!is_read) return cli_usage(cli, "%s", err.text);
-    if (!has_key) {
+    if (!has_text) {
         return cli_usage(
-            cli,
-            "--access-key needs a user's access token (kth_...) in KATHIKON_TOKEN or --token-file");
+            cli, "--%s needs a user's access token (kth_...) in KATHIKON_TOKEN or --token-file",
+            is_hash ? "hash" : "access-key");
     }
-    if (!cli->json) return puts(key) >= 0 ? CLI_OK : CLI_REFUSED;
+    if (!cli->json) return puts(text) >= 0 ? CLI_OK : CLI_REFUSED;
     output_open();
-    output_text("access_key", key);
+    output_text(is_hash ? "hash" : "access_key", text);
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 static const struct cli_flag token_flags[] = {
     {"access-key", .help = "print the SQS access key of your current access token instead"},
+    {"hash", .help = "print the hash of your current access token instead, for first_admin"},
     CLI_FLAGS_END};
 
 static int token_run(struct cli *cli)
 {
     struct given_token token;
-    if (!cli_read(cli)) return CLI_USAGE;
-    if (cli_given(cli, "access-key")) return print_access_key(cli);
+    if (!cli_read(cli) || !cli_excludes(cli, "access-key", "hash")) return CLI_USAGE;
+    if (cli_given(cli, "access-key")) return print_derived(cli, false);
+    if (cli_given(cli, "hash")) return print_derived(cli, true);
     if (!token_generate(&token)) return CLI_REFUSED;
     int code = CLI_OK;
     token_file_restrict_stdout();

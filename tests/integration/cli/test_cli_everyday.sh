@@ -50,14 +50,19 @@ on_terminal 'queues set typo --waiting-max 5'
 contains screen created && fail 'an existing queue is reported as new'
 expect_json '.rate_count == 100 and .rate_period_ms == 60000' queues set scripted --rate '100 per minute'
 expect_messages 0
+passed 'a terminal gets a notice about a new queue'
+
 # The missing certificate stops the CLI before it can contact the default node.
-KATHIKON_TLS_CA=missing KATHIKON_URL=http://${node_http[node]} KATHIKON_NODES='' on_terminal whoami
-expect_text screen 'using the default node'
-KATHIKON_TLS_CA=missing KATHIKON_URL=http://${node_http[node]} KATHIKON_NODES='' run 2 whoami
-contains err KATHIKON_URL && fail 'a script gets the warning about KATHIKON_URL'
-KATHIKON_URL=http://${node_http[node]} on_terminal whoami
-contains screen KATHIKON_URL && fail 'the CLI warns although KATHIKON_NODES is set'
-passed 'a terminal gets notices about a new queue and about the default node'
+for url in "http://${node_http[node]}" 127.0.0.1:76801 "http://localhost:7680,${node_http[node]}"; do
+  KATHIKON_TLS_CA=missing KATHIKON_URL=$url KATHIKON_NODES='' run 2 whoami
+  expect_text err 'set KATHIKON_NODES'
+done
+for url in '' http://127.0.0.1:7680 '"https://localhost:7680/"' localhost:7680; do
+  KATHIKON_TLS_CA=missing KATHIKON_URL=$url KATHIKON_NODES='' run 2 whoami
+  expect_text err missing
+done
+KATHIKON_URL=http://${node_http[node]} run 0 whoami
+passed 'the CLI uses the default node only if KATHIKON_URL names no other node'
 
 on_terminal 'jobs --queue steps'
 matches -E '^ID +TASK .*ENQUEUED .*ARGS' <screen || fail "the headings on a terminal: $(cat screen)"

@@ -371,7 +371,7 @@ expect_text "$scratch/out" "their queue's --keep-cancelled setting"
 "$kathikon" cluster load "${split[@]}" --dry-run "$scratch/dump" 2>"$scratch/out" || fail "a dry run: $(cat "$scratch/out")"
 for id in "$first" "$second"; do expect_text "$scratch/out" "job $id is already held"; done
 [ "$(grep -c 'is already held' "$scratch/out")" = 2 ] || fail "other jobs were named as held: $(cat "$scratch/out")"
-# The merge runbook passes this column to "kathikon retry".
+# Scripts from the merge runbook of release 0.10.0 pass this column to "kathikon retry".
 awk '/is already held/ { print $3 }' "$scratch/out" | xargs -r "$kathikon" retry >/dev/null || fail 'the held jobs cannot be retried'
 [ "$(state "$first")" = available ] || fail 'a held job was not retried'
 # If a job is held because its dependency is unknown, its dependents are held too.

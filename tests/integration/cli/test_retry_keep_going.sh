@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests `retry --keep-going`, and the merge runbook's command that uses it.
+# Tests `retry --keep-going`, and `cluster load --retry-held`, which retries jobs in the same way.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
@@ -61,7 +61,7 @@ id 15 16 12 13 14 | quietly "$kathikon" retry --keep-going -
 expect_ids said 12 13 14 15 16
 passed 'dependents do not reorder their group'
 
-# The runbook's filter gets a real dump, in which jobs 21 and 26 have expired. Job 26 is not held.
+# Jobs 21 and 26 have expired in the dump. Job 26 is no longer held when the others are retried.
 {
   job 21 '"expires_in_ms":86400000,"queue":"late"'
   job 22 "$(after 21)"
@@ -72,21 +72,21 @@ passed 'dependents do not reorder their group'
   job 27 "$(after 26)"
 } >jobs.jsonl
 quietly "$kathikon" enqueue --jsonl jobs.jsonl
-"$kathikon" cluster dump 2>/dev/null | jq -c 'if .worker and .queue == "late" then .expires_at_ms -= 90000000 else . end' >old-1.jsonl
-id 27 25 24 23 22 21 >held.txt
-quietly xargs -a held.txt "$kathikon" cancel
-sed -n '/^jq /,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
-PATH=$build:$PATH quietly bash -eo pipefail retry.sh
-expect_ids said 25 27 24
-passed 'the merge runbook leaves expired jobs and their dependents'
-
-sed -n '/--dry-run .* |/,/--keep-going/p' "$root/docs/runbooks/merge.md" >retry.sh
-"$kathikon" cluster dump 2>/dev/null | jq -c 'select(.worker == null or .queue == "late")' >old-1.jsonl
+"$kathikon" cluster dump 2>/dev/null | jq -c 'select(.worker == null or .id > "'"$(id 20)"'" and .id < "'"$(id 28)"'")
+  | if .worker and .queue == "late" then .expires_at_ms -= 90000000 else . end' >old-1.jsonl
 start_node other
-quietly "$kathikon" cluster load --jobs-only --split-at 2020-01-01T00:00:00Z old-1.jsonl
-PATH=$build:$PATH quietly bash retry.sh
-expect_ids said 26
-echo invalid >old-1.jsonl
-! PATH=$build:$PATH bash retry.sh 2>error || fail 'the runbook succeeds although its dry run has failed'
-expect_text error 'kathikon: '
-passed 'the merge runbook retries the jobs that --split-at has held, and reports a failed dry run'
+merge=("$kathikon" cluster load --jobs-only --split-at 2020-01-01T00:00:00Z old-1.jsonl)
+quietly "${merge[@]}" --retry-held
+expect_text said 'no job of the dumps is held'
+! "$kathikon" show "$(id 25)" >said 2>&1 || fail '--retry-held has imported a job'
+quietly "${merge[@]}"
+quietly "$kathikon" --yes delete "$(id 26)"
+echo invalid >invalid.jsonl
+! "${merge[@]}" invalid.jsonl --retry-held 2>error || fail '--retry-held accepts an invalid dump'
+expect_text error 'no job was retried'
+quietly "${merge[@]}" --retry-held
+expect_ids said 25 27 24
+for number in 21 22 23; do expect_text said "job $(id $number) stays cancelled"; done
+quietly "${merge[@]}" --retry-held
+! contains said available || fail "a job was retried twice: $(cat said)"
+passed '--retry-held retries the held jobs once, except for expired jobs and their dependents'

@@ -19,14 +19,30 @@ cluster_start replace 3
 
 wait_is_rejected() {
   "$kathikon" --nodes "$nodes_add,$nodes_replace" cluster wait >"$scratch/out" 2>&1
-  [ $? -eq 1 ]
+  [ $? -eq 2 ]
 }
 within 20 wait_is_rejected || fail "cluster wait accepts the nodes of two clusters: $(cat "$scratch/out")"
-expect_text "$scratch/out" 'cannot tell which cluster to wait for'
-passed 'cluster wait fails if the listed nodes belong to unrelated clusters'
+expect_text "$scratch/out" 'belong to unrelated clusters'
+"$kathikon" --nodes "$nodes_add,$nodes_replace" --yes cluster remove 3 >"$scratch/out" 2>&1 && fail 'cluster remove has guessed a cluster'
+expect_text "$scratch/out" 'belong to unrelated clusters'
+quietly "$kathikon" --nodes "$nodes_add,$nodes_replace" cluster status
+expect_text "$scratch/said" 'warning: the listed nodes belong to unrelated clusters'
+passed 'only cluster status accepts the nodes of unrelated clusters'
+
+can_stop() { # EXIT_CODE NODES ID
+  "$kathikon" --nodes "$2" --timeout $((2 * factor))s cluster can-stop "$3" >"$scratch/out" 2>&1
+  [ $? -eq "$1" ]
+}
+for id in 1 2 3; do within 20 can_stop 0 "$nodes_replace" $id || fail "node $id cannot stop: $(cat "$scratch/out")"; done
+can_stop 3 "$nodes_replace" 4 || fail "an unknown node: $(cat "$scratch/out")"
+can_stop 1 "$nodes_add" 1 || fail "the only node: $(cat "$scratch/out")"
 
 stop_node replace/3
 rm -r "$scratch/replace/3"
+within 20 can_stop 0 "${nodes_replace%%,*}" 3 || fail "a node that is down: $(cat "$scratch/out")"
+can_stop 1 "$nodes_replace" 2 || fail "a node that the majority needs: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'node 3 is not ready'
+passed 'cluster can-stop protects the majority'
 
 # The exit code is 4 only if the command times out before a leader has received the request.
 add_is_unknown() {

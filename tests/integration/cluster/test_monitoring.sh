@@ -100,10 +100,22 @@ leader_shows_follower() { # sets leader and follower
 }
 within 20 leader_shows_follower || fail 'the leader, and the lag of a follower'
 [ "$(metric "$leader" kathikon_log_write_seconds_count)" -gt 3 ] || fail 'writes to the log'
-before=$(date +%s)
+backup_time() { for node in 1 2 3; do metric "$node" kathikon_backup_time_seconds; done | sort -n | tail -n 1 | cut -d . -f 1; }
+mkdir "$scratch/nightly" "$scratch/failing"
+printf '#!/bin/sh\nexit 1\n' >"$scratch/failing/rclone" && chmod +x "$scratch/failing/rclone"
+nightly() { PATH=$scratch/failing:$build:$PATH "$root/deploy/backup" "$scratch/nightly" 1 "$@" >"$scratch/out" 2>&1; }
+nightly store:backups && fail 'a backup succeeds without its upload'
+expect_text "$scratch/out" 'cannot upload'
+[ "$(backup_time)" -eq 0 ] || fail 'a failed upload counts as a backup'
+rm "$scratch"/nightly/*.kth # The next backup could have the same name.
+nightly || fail "the nightly backup: $(cat "$scratch/out")"
+confirmed=$(backup_time)
+[ "$confirmed" -gt 0 ] || fail 'a finished nightly backup does not count'
+is_later() { before=$(date +%s) && [ "$before" -gt $((confirmed + 1)) ]; }
+within 10 is_later || fail 'the clock has stopped'
 "$kathikon" cluster backup "$scratch/backup" >/dev/null || fail 'backup'
-given=$(for node in 1 2 3; do metric "$node" kathikon_backup_time_seconds; done | sort -n | tail -n 1)
-[ "${given%.*}" -ge "$before" ] || fail "the last backup was at $given, not after $before"
+given=$(backup_time)
+[ "$given" -ge "$before" ] || fail "the last backup was at $given, not after $before"
 passed 'metrics follow what happens'
 
 # ---- A standby serves clients, and is ready without a vote ----

@@ -9,5 +9,8 @@ release_find
 cd "$root" || exit 1
 
 release_extract "$scratch" docs tests
+# The machines now have only the hash of the administrator's token. This line belongs to the test, and is on no page.
+sed -i 's/| cmp - prod\/admin.token;/| cmp - <(kathikon --token-file prod\/admin.token token --hash);/' \
+  "$scratch/tests/integration/machine/follow_history"
 ln -s "$root/deploy" "$scratch/deploy"
 KTH_BUILD=$build "$scratch/tests/integration/packaging/test_runbooks.sh" || fail "a command of release $version no longer works"

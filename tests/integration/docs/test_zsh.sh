@@ -25,6 +25,7 @@ echo >>"$CALLS"
 [[ $* != *'cluster status' ]] || jq -n "{members: [{id: ($MEMBERS)}]}"
 SH
 chmod +x "$scratch/bin/kubectl"
+tar -czf "$scratch/kathikon-chart-test.tgz" -C deploy/helm kathikon/scripts
 awk '/^## / { heading = $0 } /^```/ { on = /^```sh run/ && heading ~ /Recovery requests|Lost majority/; next } on' \
   docs/runbooks/kubernetes.md >"$scratch/commands"
 for members in 1:2 1,2:1 1,2,3:0; do # The members of the recovered cluster, and the number of lost volumes.

@@ -45,6 +45,19 @@ rotate() { # USER FILE
   kathikon user revoke "$1" "$old"
 }
 
+# Gives the workstation and all machines this build instead of the previous release, restarts the nodes in turn, and raises the level.
+upgrade_from_release() {
+  local machine node
+  for machine in '' /machines/10.*; do ln -sfn /usr/local/bin/current "$machine/opt/kathikon"; done
+  for node in "${voters[@]}" "${standbys[@]}"; do
+    kathikon cluster wait
+    on "$node" systemctl restart kathikond
+    on "$node" systemctl start kathikon-backup # Some other nodes still run the previous release.
+  done
+  kathikon cluster wait
+  kathikon --yes cluster upgrade
+}
+
 # Node 1 is gone, node 2 has a new disk, node 3 has moved, node 4 was added, and node 5 is a standby. Every configuration was edited
 # on its machine, so the members setting is outdated.
 build_history() {

@@ -27,7 +27,7 @@ adapt() {
   sed -E 's/10\.[01]\.0\.\$(node|old|other)/${host[$\1]}/g; s/10\.0\.0\.3\b/@old@/g; s/10\.0\.0\.7/@new@/g
     s/10\.[01]\.0\.([1-6])\b/@host\1@/g
     s/ in 1 2 3;/ in @all@;/; s/ in (1 2|2 3);/ in @others@;/; s/ in 4 5 6;/ in @id4@ @id5@ @id6@;/; s/old-\[123\]/old-[0-9]/g
-    s/(node-|(wait|add|remove|replace|node_id =|\.id !=) )([1-4])\b/\1@id\3@/g; s/\/\^4 \/d/\/^@id4@ \/d/
+    s/(node-|(wait|can-stop|add|remove|replace|node_id =) )([1-4])\b/\1@id\3@/g; s/\/\^4 \/d/\/^@id4@ \/d/
     s/move (.),(.),(.)/move @id\1@,@id\2@,@id\3@/; /user set/!s/\bci\b/app/g' | sed "$values; s/@all@/$all/; s/@others@/${others:-}/"
 }
 

@@ -56,7 +56,7 @@ node_works() {
 
 check_node() { # SUITE
   [ "$(inside "$1" stat -c '%U %a' /var/lib/kathikon)" = 'kathikon 700' ] || fail "$1: the data folder is not that of the user kathikon"
-  as nobody "$1" kathikond --config /etc/kathikon/kathikond.conf --check-config >/dev/null || fail "$1: the configuration is refused"
+  as nobody "$1" kathikond --config /etc/kathikon/kathikond.conf --data /tmp/node --check-config >/dev/null || fail "$1: the configuration is refused"
   node_works "$1" kathikon:kathikon kathikond --config /etc/kathikon/kathikond.conf
 }
 
@@ -77,7 +77,7 @@ check_purge() { # SUITE
     fail "$1: purge: $(tail -n 5 "$scratch/log")"
   left=$(find "$scratch/$1"/etc "$scratch/$1"/usr "$scratch/$1"/var -name '*kathikon*' ! -path '*/apt/*' ! -path '*/dpkg/*' ! -path '*/log/*')
   [ -z "$left" ] || fail "$1: left after purge: $left"
-  inside "$1" getent passwd kathikon >/dev/null && fail "$1: the user is left after purge"
+  inside "$1" getent passwd kathikon >/dev/null || fail "$1: the purge has freed the user id that owns the backups"
 }
 
 for run in 1 2; do
@@ -113,7 +113,7 @@ for suite in "$@"; do
     passed "$suite: the source archive is built, and its node does a job"
   fi
   check_purge "$suite"
-  passed "$suite: nothing is left after purge"
+  passed "$suite: only the account is left after a purge"
   check_upgrades "$suite" "${packages[@]}"
   passed "$suite: releases before are upgraded and come back, without a question, and keep their settings and jobs"
 done

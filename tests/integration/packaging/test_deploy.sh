@@ -11,7 +11,7 @@ events=docs/reference/log-events.md
 # ---- The configurations ----
 
 for file in deploy/config/*.conf; do
-  "$kathikond" --config "$file" --check-config >"$scratch/out" 2>&1 || fail "$file: $(cat "$scratch/out")"
+  "$kathikond" --config "$file" --data "$scratch/unused" --check-config >"$scratch/out" 2>&1 || fail "$file: $(cat "$scratch/out")"
 done
 
 # Uses a shipped configuration, changing only the ports and the data directory.

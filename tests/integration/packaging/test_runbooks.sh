@@ -6,7 +6,8 @@
 #   test_runbooks.sh history [PART...]  the whole second driver, or some parts of it, each on a separate cluster and in parallel
 #   test_runbooks.sh shell              builds the history, and opens a shell on the workstation
 #
-# The second driver pastes into each shell in $KTH_SHELLS, by default bash and zsh. Its short form uses only zsh.
+# The second driver pastes into each shell in $KTH_SHELLS, by default bash and zsh. Its short form uses only zsh. With
+# KTH_FROM_RELEASE=1, the previous release builds the history of the `history` form, and the cluster is then upgraded.
 # shellcheck source=tests/integration/shell/machines.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/machines.sh"
 

@@ -162,7 +162,7 @@ else
   chmod 000 "$certs/node-1.key"
 fi
 check_home() {
-  "$kathikond" --data "$scratch/home/data/node" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" \
+  "$kathikond" --data "$scratch/home/node" --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key" \
     --check-config >/dev/null 2>"$scratch/out"
 }
 check_home && fail 'the service could not read its key, and the check does not say so'

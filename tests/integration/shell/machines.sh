@@ -33,6 +33,19 @@ echo 0.1.0 >/var/lib/version
 SH
 chmod +x "$bin"/*
 
+# With $KTH_FROM_RELEASE, the link /opt/kathikon of each machine selects its programs, and starts at the previous release.
+if [ -n "${KTH_FROM_RELEASE:-}" ]; then
+  # shellcheck source=tests/integration/shell/release.sh
+  . "$root/tests/integration/shell/release.sh"
+  release_build
+  mkdir "$bin"/{current,released}
+  for name in kathikon{,d,-backup,-make-certs,-setup}; do
+    mv "$bin/$name" "$bin/current"
+    find "$release"/{bin,sbin} -name "$name" -exec cp {} "$bin/released" \;
+    ln -s "/opt/kathikon/$name" "$bin"
+  done
+fi
+
 account=999 # The nodes' user id. A user namespace may have only root.
 setpriv --reuid $account true 2>/dev/null || account=0
 
@@ -46,6 +59,7 @@ machine() { # machine DIRECTORY: creates a simulated machine.
   printf '%s:x:%s:\n' root 0 kathikon "$account" >"$1/etc/group"
   cp deploy/systemd/*.{service,timer} "$1/etc/systemd/system"
   cp deploy/config/single.conf "$1/etc/kathikon/kathikond.conf"
+  [ -z "${KTH_FROM_RELEASE:-}" ] || { mkdir "$1/opt" && ln -s /usr/local/bin/released "$1/opt/kathikon"; }
 }
 
 # follow DRIVER ADDRESS...: runs the driver on a workstation that reaches one new machine at each address. $KTH_DOCS

@@ -88,6 +88,7 @@ class Pod:
         """Probes the container and updates its volumes, until the container exits or the pod is deleted."""
         probes = {kind: container.spec.get(kind + "Probe") for kind in ("startup", "readiness", "liveness")}
         failures, due = dict.fromkeys(probes, 0), dict.fromkeys([*probes, "volumes"], 0)
+        successes = dict.fromkeys(probes, 0)
         container.started = not probes["startup"]
         while container.is_running() and not self.deleted.wait(0.2):
             for kind in ("readiness", "liveness") if container.started else ("startup",):
@@ -95,7 +96,8 @@ class Pod:
                     continue
                 due[kind] = time.monotonic() + probes[kind]["periodSeconds"]
                 failures[kind] = 0 if container.passes(probes[kind]) else failures[kind] + 1
-                if failures[kind] == 0:
+                successes[kind] = 0 if failures[kind] else successes[kind] + 1
+                if successes[kind] >= probes[kind].get("successThreshold", 1):
                     container.started = True
                     container.ready |= kind == "readiness"
                 elif failures[kind] >= probes[kind]["failureThreshold"]:

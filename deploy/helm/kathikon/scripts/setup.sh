@@ -5,8 +5,8 @@
 #
 # Membership changes here instead of in a preStop hook, because a pod cannot tell a scale-down from a restart.
 #
-# Only a new user gets the access token from its secret, because each upgrade would otherwise make a revoked token valid again.
-# After a restore, the recovery request `register-tokens` registers the tokens of the existing users too.
+# Only a new user gets the access token from its secret, because a cluster does not remember the tokens that were revoked before
+# feature level 10. After a restore, the recovery request `register-tokens` registers the tokens of the existing users too.
 set -euf
 name=$1 replicas=$2
 shift 2
@@ -41,12 +41,19 @@ metrics_permission() {
 set_user() { # NAME PERMISSION...
   token=/etc/kathikon/users/$1
   if needs_token "$1"; then
-    kathikon user set "$@" --token-from "$token"
-  else
-    kathikon user set "$@" --no-token
-    kathikon --token-file "$token" whoami >/dev/null ||
-      echo "setup: the access token in the secret of the user '$1' does not work; to replace it, see docs/operations/kubernetes.md" >&2
+    if output=$(kathikon user set "$@" --token-from "$token" 2>&1); then
+      printf '%s\n' "$output"
+      return
+    fi
+    printf '%s\n' "$output" >&2
+    case $output in
+    *'the access token was revoked'*) ;;
+    *) return 1 ;;
+    esac
   fi
+  kathikon user set "$@" --no-token
+  kathikon --token-file "$token" whoami >/dev/null ||
+    echo "setup: the access token in the secret of the user '$1' does not work; to replace it, see docs/operations/kubernetes.md" >&2
 }
 
 # This query waits until the cluster has a leader, and checks the administrator's token.

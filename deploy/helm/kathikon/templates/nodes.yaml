@@ -11,8 +11,6 @@ spec:
   replicas: {{ .Values.replicas }}
   # Bootstrapping needs all pods at once. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
-  # This gives the other nodes time to resolve a restarted pod's new address before the next pod stops.
-  minReadySeconds: 10
   selector: {{ toJson $selector }}
   template:
     metadata:
@@ -76,6 +74,9 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
+            # These 10 seconds let the other nodes resolve a restarted pod's new address before the next pod stops. Some
+            # Kubernetes versions ignore minReadySeconds for parallel pods (kubernetes issues 119234 and 112307).
+            successThreshold: 6
             timeoutSeconds: 5
           # A node without a leader is not ready, but is alive and must not be killed.
           livenessProbe:

@@ -1,0 +1,91 @@
+#include "client/cli/search/job_retry.h"
+
+#include <stdio.h>
+
+#include "client/cli/output.h"
+#include "client/lib/core/client.h"
+
+int job_state_print(const struct cli *cli, const struct kth_id *id, uint8_t state)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    if (cli->json) {
+        output_open();
+        output_id("id", id);
+        output_text("state", kth_job_state_text(state));
+        return output_close() ? CLI_OK : CLI_REFUSED;
+    }
+    kth_id_format(id, text);
+    (void)printf("%s: %s\n", text, kth_job_state_text(state));
+    return CLI_OK;
+}
+
+int job_retry_one(struct cli *cli, const char *text, uint8_t flags, bool is_strict)
+{
+    struct call call;
+    struct kth_id id;
+    uint8_t state = 0;
+    if (!value_id("ID", text, &id)) return CLI_USAGE;
+    if (!client_begin_job(cli->client, &id, &call)) return cli_failed(cli, text, KTH_ERR_MISUSE);
+    command_encode_retry(&call.command, &(struct command_retry){.id = id, .flags = flags});
+    command_set_strict(&call.command, is_strict);
+    enum kth_status status = client_request_state(cli->client, &call, "a retry request", &state);
+    return status == KTH_OK ? job_state_print(cli, &id, state) : cli_failed(cli, text, status);
+}
+
+int job_retry_add(struct cli *cli, const struct kth_id *id, struct retry_graph *graph)
+{
+    struct query_job_row query = {.id = *id};
+    char text[KTH_ID_TEXT_SIZE];
+    struct call call;
+    struct kth_job job = {.id = *id};
+    kth_id_format(id, text);
+    client_query(cli->client, &call);
+    command_encode_query_job_row(&call.command, &query);
+    enum kth_status status = client_request(cli->client, &call);
+    if (status == KTH_OK) status = kth_job_decode(call.body.data, call.body.size, &job);
+    if (status == KTH_ERR_NOT_FOUND || status == KTH_ERR_REFUSED) status = KTH_OK;
+    if (status == KTH_OK) retry_graph_add(graph, &job);
+    call_release(&call);
+    if (graph->nodes.failed) status = KTH_ERR_NOMEM;
+    return status == KTH_OK ? CLI_OK : cli_failed(cli, text, status);
+}
+
+/* Retries the job of @node, or prints why the job is left. Returns the exit code. */
+static int retry_unless_blocked(struct cli *cli, const struct retry_node *node, uint8_t flags, bool is_down)
+{
+    char text[KTH_ID_TEXT_SIZE];
+    kth_id_format(&node->id, text);
+    if (node->state == 0) {
+        cli_message("%s: not retried, because the job does not exist or you cannot inspect it",
+                    text);
+        return CLI_NOT_FOUND;
+    }
+    if (node->blocker != NULL) {
+        char blocker[KTH_ID_TEXT_SIZE];
+        kth_id_format(&node->blocker->id, blocker);
+        cli_message("%s: not retried, because the job must run after job %s", text, blocker);
+        return CLI_REFUSED;
+    }
+    if (!is_down) return job_retry_one(cli, text, flags, node->is_strict);
+    cli_message("%s: not retried, because the cluster has stopped responding", text);
+    return CLI_REFUSED;
+}
+
+int job_retry_all(struct cli *cli, struct retry_graph *graph, uint8_t flags)
+{
+    bool is_down = false;
+    bool has_changed = false;
+    int code = CLI_OK;
+    if (!retry_graph_index(graph)) return cli_failed(cli, "retry", KTH_ERR_NOMEM);
+    for (struct retry_node *node; (node = retry_graph_next(graph)) != NULL;) {
+        int one = retry_unless_blocked(cli, node, flags, is_down);
+        bool is_timeout = one == CLI_UNREACHABLE || one == CLI_UNKNOWN;
+        /* A job that is already waiting, running or completed blocks no other job. */
+        bool needed_retry = node->state == 0 || node->state >= KTH_JOB_CANCELLED;
+        if (one != CLI_OK && needed_retry) retry_graph_leave(node);
+        if (code == CLI_OK || is_timeout) code = one;
+        is_down |= is_timeout;
+        has_changed |= one == CLI_OK;
+    }
+    return cli_exit_after(has_changed, code);
+}
