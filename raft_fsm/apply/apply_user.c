@@ -36,6 +36,10 @@ static enum kth_status add_token(const struct fsm *fsm, struct user *user, uint3
         *why = "the access token belongs to another user";
         return owner == slot ? KTH_OK : KTH_ERR_CONFLICT;
     }
+    if (user_table_is_revoked(&fsm->users, set->hash)) {
+        *why = "the access token was revoked and can never be used again; generate another token";
+        return KTH_ERR_CONFLICT;
+    }
     if (user_token_find(user, user_token_id(set->hash)) != USER_NO_TOKEN) {
         *why = "the user already has an access token with that id; generate another token";
         return KTH_ERR_CONFLICT;
@@ -95,6 +99,18 @@ static enum kth_status set_user(const struct fsm *fsm, struct user *user, uint32
     return add_token(fsm, user, slot, set, why);
 }
 
+/* Removes the user in @slot, and revokes its access tokens that @successor does not have. */
+static void remove_user(struct fsm *fsm, uint32_t slot, const struct user *successor)
+{
+    const struct user *user = user_at(&fsm->users, slot);
+    for (uint32_t i = 0; i < user->token_count && fsm_has(fsm, FEATURE_REVOKED_TOKENS); i++) {
+        const uint8_t *hash = user->tokens[i].hash;
+        bool is_kept = user_token_find(successor, user_token_id(hash)) != USER_NO_TOKEN;
+        if (!is_kept) transition_token_revoke(fsm, hash);
+    }
+    transition_user_remove(fsm, slot);
+}
+
 void apply_user_set(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct command_user_set *set = &command->user_set;
@@ -111,7 +127,7 @@ void apply_user_set(struct fsm *fsm, const struct command *command, struct buffe
     if (slot != SLOT_NONE && memcmp(&user, user_at(&fsm->users, slot), sizeof(user)) == 0) {
         outcome = USER_SAME;
     }
-    if (outcome == USER_CHANGED) transition_user_remove(fsm, slot);
+    if (outcome == USER_CHANGED) remove_user(fsm, slot, &user);
     if (outcome != USER_SAME) transition_user_add(fsm, &user);
     size_t begin = result_begin(out, command->type);
     buffer_put_u8(out, outcome);
@@ -128,9 +144,21 @@ static void delete_token(struct fsm *fsm, uint32_t slot, uint32_t id, struct buf
         return;
     }
     user_drop_token(&user, token);
-    transition_user_remove(fsm, slot);
+    remove_user(fsm, slot, &user);
     transition_user_add(fsm, &user);
     result_encode_status(out, COMMAND_USER_DELETE, KTH_OK, NULL);
+}
+
+/* Deletes the user in @slot. A cluster without users is open, so `anonymous` takes the place of the
+ * last user, without permissions. */
+static void delete_user(struct fsm *fsm, uint32_t slot)
+{
+    static const struct user anonymous = {.name_size = sizeof(USER_ANONYMOUS) - 1,
+                                          .name = USER_ANONYMOUS};
+    remove_user(fsm, slot, &anonymous);
+    if (fsm_user_count(fsm) == 0 && fsm_has(fsm, FEATURE_CLOSED_ANONYMOUS)) {
+        transition_user_add(fsm, &anonymous);
+    }
 }
 
 void apply_user_delete(struct fsm *fsm, const struct command *command, struct buffer *out)
@@ -142,7 +170,7 @@ void apply_user_delete(struct fsm *fsm, const struct command *command, struct bu
     } else if (delete->what == USER_DELETE_TOKEN) {
         delete_token(fsm, slot, delete->token, out);
     } else {
-        transition_user_remove(fsm, slot);
+        delete_user(fsm, slot);
         result_encode_status(out, command->type, KTH_OK, NULL);
     }
 }

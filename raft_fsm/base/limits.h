@@ -117,6 +117,8 @@
 #define KTH_TOKENS_MAX       4u   /* Access tokens per user. */
 #define KTH_TOKEN_HASH_BYTES 32u
 
+#define KTH_REVOKED_TOKENS_MAX 65536u /* Revoked access tokens that a cluster remembers. */
+
 #define KTH_RETENTION_MS (7ull * 24 * 60 * 60 * 1000) /* How long finished jobs are kept. */
 /* How long the id of a removed job is remembered. */
 #define KTH_DEDUP_WINDOW_MS (10ull * 60 * 1000)

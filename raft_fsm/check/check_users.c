@@ -34,6 +34,14 @@ const char *check_users(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *sta
         before = user_name(user);
         count++;
     }
+    for (uint32_t i = 0; i < fsm->users.revoked.count; i++) {
+        uint32_t token;
+        const uint8_t *hash = record_queue_nth(&fsm->users.revoked, i);
+        if (user_table_by_token(&fsm->users, hash, &token) != SLOT_NONE) {
+            return "a user has a revoked access token";
+        }
+        *hash_sum += revoked_token_hash(hash);
+    }
     if (count != fsm->users.records.used) return "a user is missing from the name index";
     return tokens == fsm->users.by_token.count ? NULL : "the access token index has the wrong size";
 }

@@ -26,6 +26,7 @@ static bool user_fits(const struct fsm *fsm, const struct user *user)
 {
     uint32_t token;
     if (!fsm_has(fsm, FEATURE_USERS) || fsm->users.records.used == KTH_USERS_MAX) return false;
+    if (fsm->users.revoked.count > 0) return false; /* The users come first. */
     if (user_table_find(&fsm->users, user_name(user)) != SLOT_NONE) return false;
     for (uint32_t i = 0; i < user->token_count; i++) {
         if (user->tokens[i].created_ms > fsm->core.wall_ms) return false;
@@ -59,5 +60,18 @@ enum kth_status user_record_restore(struct fsm *fsm, struct slice fields)
     user_set_rights(&user, rights, right_count);
     if (user_invalid_reason(&user) != NULL || !user_fits(fsm, &user)) return KTH_ERR_CORRUPT;
     transition_user_add(fsm, &user);
+    return KTH_OK;
+}
+
+enum kth_status revoked_record_restore(struct fsm *fsm, struct slice fields)
+{
+    uint32_t token;
+    if (fields.size != KTH_TOKEN_HASH_BYTES) return KTH_ERR_FORMAT;
+    if (!fsm_has(fsm, FEATURE_REVOKED_TOKENS) ||
+        fsm->users.revoked.count == KTH_REVOKED_TOKENS_MAX ||
+        user_table_by_token(&fsm->users, fields.data, &token) != SLOT_NONE) {
+        return KTH_ERR_CORRUPT;
+    }
+    transition_token_revoke(fsm, fields.data);
     return KTH_OK;
 }

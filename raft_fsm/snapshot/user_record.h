@@ -1,8 +1,8 @@
-/* user_record.h - The snapshot record of a user.
+/* user_record.h - The snapshot records of a user and of a revoked access token.
  *
- * The record starts with {u8 name size, u8 permission count, u8 token count, u16 permissions size}.
+ * A user starts with {u8 name size, u8 permission count, u8 token count, u16 permissions size}.
  * The name and the permissions follow, and then each access token as {u64 created, u64 expires,
- * 32-byte hash}. */
+ * 32-byte hash}. The record of a revoked access token has only the hash. */
 #ifndef KTH_RAFT_FSM_SNAPSHOT_USER_RECORD_H
 #define KTH_RAFT_FSM_SNAPSHOT_USER_RECORD_H
 
@@ -18,5 +18,8 @@ size_t user_record_encode(const struct user *user, uint8_t to[USER_RECORD_BYTES_
 /* Validates the untrusted record in @fields and adds the user to @fsm. The head record must already
  * be restored. Returns KTH_OK, KTH_ERR_FORMAT or KTH_ERR_CORRUPT. */
 enum kth_status user_record_restore(struct fsm *fsm, struct slice fields);
+
+/* Does the same for the record of a revoked access token. */
+enum kth_status revoked_record_restore(struct fsm *fsm, struct slice fields);
 
 #endif

@@ -15,3 +15,14 @@ void transition_user_remove(struct fsm *fsm, uint32_t slot)
     user_table_remove(&fsm->users, slot);
     fsm->users_index = fsm->core.index;
 }
+
+void transition_token_revoke(struct fsm *fsm, const uint8_t hash[KTH_TOKEN_HASH_BYTES])
+{
+    struct record_queue *revoked = &fsm->users.revoked;
+    if (revoked->count == KTH_REVOKED_TOKENS_MAX) {
+        fsm->hash_sum -= revoked_token_hash(record_queue_nth(revoked, 0));
+        record_queue_drop(revoked);
+    }
+    (void)record_queue_add(revoked, hash);
+    fsm->hash_sum += revoked_token_hash(hash);
+}

@@ -9,4 +9,8 @@
 void transition_user_add(struct fsm *fsm, const struct user *user);
 void transition_user_remove(struct fsm *fsm, uint32_t slot);
 
+/* Adds @hash to the list of revoked access tokens. A revocation must never fail, so a full list
+ * drops its oldest hash. For the same reason, the list does not count toward the state size. */
+void transition_token_revoke(struct fsm *fsm, const uint8_t hash[KTH_TOKEN_HASH_BYTES]);
+
 #endif

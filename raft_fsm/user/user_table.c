@@ -9,6 +9,7 @@ void user_table_init(struct user_table *table, struct cow *cow)
 {
     pages_init(&table->records, cow, sizeof(struct user));
     hash_index_init(&table->by_token);
+    record_queue_init(&table->revoked, cow, KTH_TOKEN_HASH_BYTES);
     table->names = (struct name_order){.block = NULL};
 }
 
@@ -16,6 +17,7 @@ void user_table_release(struct user_table *table)
 {
     pages_release(&table->records);
     hash_index_release(&table->by_token);
+    record_queue_release(&table->revoked);
     name_order_release(&table->names);
 }
 
@@ -80,6 +82,15 @@ uint32_t user_table_by_token(const struct user_table *table,
         }
     }
     return SLOT_NONE;
+}
+
+bool user_table_is_revoked(const struct user_table *table, const uint8_t hash[KTH_TOKEN_HASH_BYTES])
+{
+    for (uint32_t i = 0; i < table->revoked.count; i++) {
+        const uint8_t *revoked = record_queue_nth(&table->revoked, i);
+        if (memcmp(revoked, hash, KTH_TOKEN_HASH_BYTES) == 0) return true;
+    }
+    return false;
 }
 
 const uint8_t *user_table_token_hash(const struct user_table *table, uint32_t id, uint32_t skip)
@@ -150,6 +161,11 @@ void user_drop_token(struct user *user, uint32_t token)
 uint64_t user_hash(const struct user *user)
 {
     return word_hash_added(XXH3_64bits(user, USER_WORDS * 8), user, USER_WORDS * 8, sizeof(*user));
+}
+
+uint64_t revoked_token_hash(const uint8_t hash[KTH_TOKEN_HASH_BYTES])
+{
+    return XXH3_64bits(hash, KTH_TOKEN_HASH_BYTES);
 }
 
 static bool is_zero(const void *bytes, size_t size)

@@ -12,6 +12,7 @@
 #include "raft_fsm/base/containers/hash_index.h"
 #include "raft_fsm/base/containers/name_order.h"
 #include "raft_fsm/base/containers/pages.h"
+#include "raft_fsm/base/containers/record_queue.h"
 #include "raft_fsm/base/containers/slot_list.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/word_hash.h"
@@ -47,6 +48,7 @@ struct user_table {
     struct pages records; /* struct user */
     struct name_order names;
     struct hash_index by_token;
+    struct record_queue revoked; /* The hashes of revoked access tokens, oldest first. */
 };
 
 void user_table_init(struct user_table *table, struct cow *cow);
@@ -61,6 +63,11 @@ uint32_t user_table_find(const struct user_table *table, struct slice name);
  * token's index in the user's record. */
 uint32_t user_table_by_token(const struct user_table *table,
                              const uint8_t hash[KTH_TOKEN_HASH_BYTES], uint32_t *token_out);
+
+/* Returns true if @hash is in the list of revoked access tokens. Scans the list, which is cheap
+ * enough because only an administrator can add an access token. */
+bool user_table_is_revoked(const struct user_table *table,
+                           const uint8_t hash[KTH_TOKEN_HASH_BYTES]);
 
 /* See fsm_token_hash(). */
 const uint8_t *user_table_token_hash(const struct user_table *table, uint32_t id, uint32_t skip);
@@ -90,6 +97,9 @@ void user_drop_token(struct user *user, uint32_t token);
 
 /* Returns a hash of the user's replicated data. */
 uint64_t user_hash(const struct user *user);
+
+/* Returns the contribution of the revoked access token @hash to the digest. */
+uint64_t revoked_token_hash(const uint8_t hash[KTH_TOKEN_HASH_BYTES]);
 
 /* Validates the record on its own. Returns a static description of the first problem, or NULL. */
 const char *user_invalid_reason(const struct user *user);

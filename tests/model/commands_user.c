@@ -17,7 +17,7 @@ static struct slice some_name(struct commands *commands)
 /* Two of them have the same id. */
 static void some_hash(struct commands *commands, uint8_t hash[KTH_TOKEN_HASH_BYTES])
 {
-    uint8_t number = (uint8_t)(1 + below(commands, 12));
+    uint8_t number = (uint8_t)(1 + below(commands, 24));
     memset(hash, number, KTH_TOKEN_HASH_BYTES);
     if (number == 1) memset(hash, 2, 4);
 }

@@ -53,7 +53,11 @@ bool compare_users(const struct fsm *fsm, const struct model *model)
     for (uint16_t left = read_u16(&body); left > 0 && same; left--) {
         same = user_row_next(&body, &row);
         bool is_next = user != NULL && slice_equal(user->name, row.name);
-        if (!is_next && slice_equal(row.name, slice_text(USER_ANONYMOUS))) continue; /* not set */
+        if (!is_next && slice_equal(row.name, slice_text(USER_ANONYMOUS))) { /* not set */
+            bool is_open = next_user(model, slice_of(NULL, 0)) == NULL;
+            same = same && row.right_count == (is_open ? 1 : 0);
+            continue;
+        }
         same = same && is_next && same_user(fsm, model, user, &row);
         if (same) user = next_user(model, user->name);
     }

@@ -149,6 +149,7 @@ struct model_user {
 
 struct model_token {
     bool gone;
+    bool revoked;   /* It went at feature level 10 or later. */
     unsigned owner; /* the number of a user, who may be deleted */
     uint64_t created_ms;
     uint64_t expires_ms;

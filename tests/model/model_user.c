@@ -43,6 +43,21 @@ static struct model_token *holder(const struct model *model, const uint8_t *hash
     return NULL;
 }
 
+static bool is_revoked(const struct model *model, const uint8_t *hash)
+{
+    for (unsigned i = 0; i < model->user_token_count; i++) {
+        const struct model_token *token = &model->user_tokens[i];
+        if (token->revoked && memcmp(token->hash, hash, KTH_TOKEN_HASH_BYTES) == 0) return true;
+    }
+    return false;
+}
+
+static void revoke_token(const struct model *model, struct model_token *token)
+{
+    token->gone = true;
+    token->revoked = model->level >= 10;
+}
+
 /* Why @set's token cannot be added; *@gives_way_out is the one whose place it takes, or NULL. */
 static enum kth_status token_fault(const struct model *model, const struct model_user *user,
                                    const struct command_user_set *set,
@@ -51,7 +66,7 @@ static enum kth_status token_fault(const struct model *model, const struct model
     struct model_token *tokens[KTH_TOKENS_MAX];
     unsigned count = user == NULL ? 0 : model_user_tokens(model, user, tokens);
     struct model_token *expired = NULL;
-    if (holder(model, set->hash) != NULL) return KTH_ERR_CONFLICT;
+    if (holder(model, set->hash) != NULL || is_revoked(model, set->hash)) return KTH_ERR_CONFLICT;
     for (unsigned i = 0; i < count; i++) {
         if (memcmp(tokens[i]->hash, set->hash, 4) == 0) return KTH_ERR_CONFLICT;
         uint64_t end_ms = tokens[i]->expires_ms;
@@ -104,13 +119,22 @@ static enum kth_status apply_user_set(struct model *model, const struct command_
     }
     if (sets) user->rights = model_copy(model, set->rights);
     if (sets) user->right_count = set->right_count;
-    if (gives_way != NULL) gives_way->gone = true;
+    if (gives_way != NULL) revoke_token(model, gives_way);
     if (adds) add_token(model, user, set);
     return KTH_OK;
 }
 
-static enum kth_status apply_delete(const struct model *model,
-                                    const struct command_user_delete *delete)
+/* Stores `anonymous` without permissions if no user is left. */
+static void keep_closed(struct model *model)
+{
+    for (unsigned i = 0; i < model->user_count; i++) {
+        if (!model->users[i].deleted) return;
+    }
+    struct model_user *anonymous = user_add(model, slice_text(USER_ANONYMOUS));
+    anonymous->number = model->user_count;
+}
+
+static enum kth_status apply_delete(struct model *model, const struct command_user_delete *delete)
 {
     struct model_token *tokens[KTH_TOKENS_MAX];
     struct model_user *user = user_find(model, delete->name);
@@ -119,10 +143,11 @@ static enum kth_status apply_delete(const struct model *model,
     for (unsigned left = model_user_tokens(model, user, tokens); left > 0; left--) {
         bool is_it = user_token_id(tokens[left - 1]->hash) == delete->token;
         if (delete->what == USER_DELETE_TOKEN && !is_it) continue;
-        tokens[left - 1]->gone = true;
+        revoke_token(model, tokens[left - 1]);
         status = KTH_OK;
     }
     if (delete->what == USER_DELETE_USER) user->deleted = true;
+    if (model->level >= 10) keep_closed(model);
     return status;
 }
 

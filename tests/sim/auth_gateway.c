@@ -46,7 +46,7 @@ enum kth_status door_admit(struct sim *sim, struct call *call)
     const struct replica *replica = cluster_replica(sim->cluster, call->node);
     struct door *door = door_of(sim, call->node);
     struct caller **caller = &door->callers[call->client];
-    struct service_login shown = {.token = guest_token(call->guest), .client = "guest"};
+    struct service_login shown = {.token = guest_token(sim, call->guest), .client = "guest"};
     struct error err;
     enum kth_status status = replica_check_leader(replica);
     if (status == KTH_OK && *caller == NULL) {

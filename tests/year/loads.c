@@ -444,6 +444,14 @@ static void prepare_administration(struct run *run)
     apply(run);
     command_encode_disk_space(fx_next(fx), &(struct disk_space){bytes / 2, bytes});
     apply(run);
+    /* One revoked access token is enough, because their list has a fixed limit. */
+    const struct slice name = slice_text("former");
+    command_encode_user_set(
+        fx_next(fx), &(struct command_user_set){
+                         .what = USER_SET_RIGHTS | USER_ADD_TOKEN, .name = name, .hash = {1}});
+    apply(run);
+    command_encode_user_delete(fx_next(fx), &(struct command_user_delete){.name = name});
+    apply(run);
     if (!feature_at(fsm_level(fx->fsm), FEATURE_LOST_MEMBERS)) return;
     command_encode_lost_member(fx_next(fx), &(struct command_lost_member){2, slice_text("n2:1")});
     apply(run);

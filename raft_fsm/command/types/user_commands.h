@@ -3,8 +3,8 @@
  *
  * Users require feature level 2. The state machine stores users, their permissions ("rights") and
  * the hashes of their access tokens, but does not enforce permissions. The node that handles a
- * request authorizes it before the command enters the log. Until the user "anonymous" is
- * configured, every client has full access. */
+ * request authorizes it before the command enters the log. Until the first user is stored, the
+ * user "anonymous" has all permissions. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_USER_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_USER_COMMANDS_H
 

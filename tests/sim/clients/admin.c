@@ -282,7 +282,7 @@ static void user_set(struct actor *actor, struct slice name)
     set.rights = buffer_slice(&rights);
     if (!slice_equal(name, slice_text(USER_ANONYMOUS))) {
         set.what |= USER_ADD_TOKEN;
-        memset(set.hash, (int)prng_between(prng, 1, 12), sizeof set.hash);
+        memset(set.hash, (int)prng_between(prng, 1, 12), sizeof set.hash); /* some are revoked */
         set.expires_ms = fsm_wall_ms(actor->sim->witness.whole) + prng_below(prng, 4000);
     }
     command_encode_user_set(actor_command(actor), &set);

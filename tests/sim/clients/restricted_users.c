@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/state/state.h"
 #include "rpc/net/secret.h"
 #include "tests/sim/sim.h"
 
@@ -17,10 +18,16 @@ struct slice guest_name(unsigned guest)
     return slice_text(names[guest]);
 }
 
-struct slice guest_token(unsigned guest)
+struct slice guest_token(const struct sim *sim, unsigned guest)
 {
     static char token[SECRET_TOKEN_SIZE];
-    (void)snprintf(token, sizeof(token), "%s%064x", SECRET_TOKEN_PREFIX, guest);
+    uint8_t hash[SECRET_HASH_BYTES];
+    unsigned generation = 0;
+    do {
+        (void)snprintf(token, sizeof(token), "%s%032x%032x", SECRET_TOKEN_PREFIX, generation++,
+                       guest);
+    } while (secret_hash(slice_text(token), hash) &&
+             user_table_is_revoked(&sim->witness.whole->users, hash));
     return slice_text(token);
 }
 
@@ -46,7 +53,7 @@ static void set_rights(struct actor *actor, unsigned guest)
         .name = guest_name(guest),
     };
     struct buffer rights;
-    bool hashed = secret_hash(guest_token(guest), set.hash);
+    bool hashed = secret_hash(guest_token(actor->sim, guest), set.hash);
     KTH_ASSERT(hashed);
     buffer_init(&rights, KTH_COMMAND_BYTES_MAX);
     set.right_count = (uint8_t)prng_below(&actor->prng, RIGHTS_MAX + 1);
@@ -67,7 +74,7 @@ static void revoke(struct actor *actor, unsigned guest)
 {
     struct command_user_delete delete = {.name = guest_name(guest)};
     uint8_t hash[SECRET_HASH_BYTES];
-    if (prng_percent(&actor->prng, 50) && secret_hash(guest_token(guest), hash)) {
+    if (prng_percent(&actor->prng, 50) && secret_hash(guest_token(actor->sim, guest), hash)) {
         delete.what = USER_DELETE_TOKEN;
         delete.token = user_token_id(hash);
     }

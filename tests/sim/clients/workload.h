@@ -82,8 +82,8 @@ void follower_start(struct actor *actor);
 void clerk_start(struct actor *actor);
 void guest_start(struct actor *actor);
 
-/* The name of a guest, from 1 on, and its token. */
+/* The name of a guest, from 1 on, and its first access token that is not revoked. */
 struct slice guest_name(unsigned guest);
-struct slice guest_token(unsigned guest);
+struct slice guest_token(const struct sim *sim, unsigned guest);
 
 #endif

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "raft_fsm/snapshot/user_record.h"
-#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/transition_user.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 
@@ -156,6 +156,27 @@ TEST(anonymous_may_do_everything_until_somebody_sets_it)
     assert_int_equal(user.right_count, 0);
     assert_int_equal(set_user(fx, token_of("anonymous", 1, 0), 0), KTH_ERR_INVALID);
     assert_int_equal(delete_user(fx, "anonymous", 0), KTH_ERR_INVALID);
+}
+
+TEST(a_full_list_of_revoked_tokens_drops_the_oldest)
+{
+    struct fixture *fx = *state;
+    uint8_t hash[KTH_TOKEN_HASH_BYTES];
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_REVOKED_TOKENS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    for (uint32_t n = 1; n <= KTH_REVOKED_TOKENS_MAX; n++) {
+        hash_of(n, hash);
+        transition_token_revoke(fx->fsm, hash);
+    }
+    const uint32_t newest = KTH_REVOKED_TOKENS_MAX + 1;
+    assert_int_equal(set_user(fx, rights_of("ci", MAIL), USER_CREATED), KTH_OK);
+    assert_int_equal(set_user(fx, token_of("ci", 1, 0), 0), KTH_ERR_CONFLICT);
+    assert_int_equal(set_user(fx, token_of("ci", newest, 0), USER_CHANGED), KTH_OK);
+    assert_int_equal(delete_user(fx, "ci", newest), KTH_OK);
+    fx_reload(fx);
+    assert_int_equal(set_user(fx, token_of("ci", newest, 0), 0), KTH_ERR_CONFLICT);
+    assert_int_equal(set_user(fx, token_of("ci", 2, 0), 0), KTH_ERR_CONFLICT);
+    assert_int_equal(set_user(fx, token_of("ci", 1, 0), USER_CHANGED), KTH_OK);
 }
 
 TEST(a_token_has_one_owner_and_is_added_once)

@@ -29,6 +29,7 @@
 #define DUMP_RECORD_EVENTS          LEFT_OUT("event cursors belong to one cluster")
 #define DUMP_RECORD_TOMBSTONES      LEFT_OUT("they last only ten minutes")
 #define DUMP_RECORD_USER            LEFT_OUT("a dump must not contain credentials")
+#define DUMP_RECORD_REVOKED         LEFT_OUT("a dump has no users")
 
 #define DUMP_JOB_seq            LEFT_OUT("the new cluster issues it; a merge reads the old one")
 #define DUMP_JOB_order          LEFT_OUT("the lines of a dump are in this order")
