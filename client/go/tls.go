@@ -7,13 +7,15 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"net"
+	"net/url"
 	"os"
+	"regexp"
+	"strings"
 	"sync/atomic"
 )
 
-// tls returns the TLS configuration, which rereads the files for each new connection. As in
-// libkathikon, a certificate signed by the cluster's CA must be valid for server use, but its host
-// name is not checked.
+// tls returns the TLS configuration, which rereads the files for each new connection.
 func (c Config) tls() (*tls.Config, error) {
 	found := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CA != "" {
@@ -21,14 +23,17 @@ func (c Config) tls() (*tls.Config, error) {
 		if err != nil {
 			return nil, invalid("CA", "cannot load a PEM certificate from %s: %v", c.CA, err)
 		}
-		found.InsecureSkipVerify = true // skips the host name; VerifyConnection checks the rest
+		found.InsecureSkipVerify = true // VerifyConnection replaces the built-in checks
 		found.VerifyConnection = func(state tls.ConnectionState) error {
 			intermediates := x509.NewCertPool()
 			for _, one := range state.PeerCertificates[1:] {
 				intermediates.AddCert(one)
 			}
 			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots(), Intermediates: intermediates})
-			return err // with no KeyUsages, Verify requires a server certificate
+			if err != nil { // with no KeyUsages, Verify requires a server certificate
+				return err
+			}
+			return c.checkServerName(state.PeerCertificates[0], state.ServerName)
 		}
 	}
 	if c.Cert != "" {
@@ -44,6 +49,39 @@ func (c Config) tls() (*tls.Config, error) {
 		}
 	}
 	return found, nil
+}
+
+var nodeName = regexp.MustCompile(`(?i)^node-[0-9]+\.kathikon$`)
+
+// checkServerName returns an error unless the certificate names the dialed host or a node, because
+// the CA may also serve other services. The handshake omits a host that is an IP address, so each
+// configured address counts in that case.
+func (c Config) checkServerName(certificate *x509.Certificate, host string) error {
+	hosts := []string{host}
+	if host == "" {
+		hosts = nil
+		for _, address := range strings.Split(c.URL, ",") {
+			if parsed, err := url.Parse(address); err == nil && net.ParseIP(parsed.Hostname()) != nil {
+				hosts = append(hosts, parsed.Hostname())
+			}
+		}
+	}
+	for _, one := range hosts {
+		if certificate.VerifyHostname(one) == nil {
+			return nil
+		}
+	}
+	var names []string
+	for _, name := range certificate.DNSNames {
+		if nodeName.MatchString(name) {
+			return nil
+		}
+		names = append(names, name)
+	}
+	for _, address := range certificate.IPAddresses {
+		names = append(names, address.String())
+	}
+	return fmt.Errorf("the server's certificate is for %v, but must name %s or node-N.kathikon", names, strings.Join(hosts, ", "))
 }
 
 type fileReader func(path string) ([]byte, error)

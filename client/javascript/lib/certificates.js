@@ -5,6 +5,14 @@ import path from "node:path";
 import tls from "node:tls";
 import {Invalid} from "./errors.js";
 
+// Returns an error unless the server's certificate names the dialed host or a node. The CA may also serve other services.
+function checkServerIdentity(host, certificate) {
+  const names = certificate.subjectaltname || "";
+  const accepted = [host, ...names.match(/node-\d+\.kathikon/gi) || []];
+  if (accepted.some((name) => !tls.checkServerIdentity(name, certificate))) return undefined;
+  return new Error(`the server's certificate is for ${names || "no host"}, but must name ${host} or node-N.kathikon`);
+}
+
 // Throws unless the text has one or more complete certificates, and does not end in the middle of another.
 function checkCertificates(text) {
   const starts = [...text.matchAll(/-----BEGIN [A-Z0-9 ]*CERTIFICATE/g)].map(({index}) => index);
@@ -49,13 +57,11 @@ export class Certificates {
     return this.loaded.texts;
   }
 
-  // Returns the options for tls.connect(). With the cluster's CA, a node's certificate must be valid for server use, but
-  // its host name is not checked. This matches libkathikon, and lets node certificates omit host names. Without that
-  // CA, connections use the system CAs and verify host names.
+  // Returns the options for tls.connect(). Without the cluster's CA, connections use the system CAs and accept no node names.
   connectOptions() {
     const texts = this.current();
     this.loaded.context = this.loaded.context || tls.createSecureContext(texts);
-    return {secureContext: this.loaded.context, ...(texts.ca && {checkServerIdentity: () => undefined})};
+    return {secureContext: this.loaded.context, ...(texts.ca && {checkServerIdentity})};
   }
 
   _loadAuthority() {

@@ -1,10 +1,13 @@
 """TLS contexts that follow changes to their certificate files."""
 from __future__ import annotations
 
+import ipaddress
 import os
+import re
 import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 from .errors import Invalid
 from .logs import log
@@ -39,13 +42,26 @@ class TlsFiles:
             return None
 
 
-def _load(authority: str | None, certificate: str | None, key: str | None) -> ssl.SSLContext:
-    """Return a TLS context.
+def check_server_name(certificate: dict[str, Any] | None, host: str) -> None:
+    """Raise an SSLError unless the server's certificate names the dialed host or a node. The CA may also serve other services."""
+    names = [(kind, name.strip()) for kind, name in (certificate or {}).get("subjectAltName", ()) if kind in ("DNS", "IP Address")]
+    if not any(_matches(kind, name.lower(), host.lower().rstrip(".")) for kind, name in names):
+        listed = ", ".join(name for _, name in names) or "no host"
+        raise ssl.SSLError(ssl.SSL_ERROR_SSL, f"the server's certificate is for {listed}, but must name {host} or node-N.kathikon")
 
-    If the cluster's CA is given, a node's certificate must be valid for server use, but its host name is not checked.
-    This matches libkathikon, and lets node certificates omit host names. Without that CA, use the system CAs and verify
-    host names.
-    """
+
+def _matches(kind: str, name: str, host: str) -> bool:
+    if kind == "DNS" and re.fullmatch(r"node-[0-9]+\.kathikon", name):
+        return True
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return kind == "DNS" and name in (host, re.sub(r"^[^.]+(?=\.[^.]+\.)", "*", host))
+    return kind != "DNS" and name != "<invalid>" and ipaddress.ip_address(name) == address
+
+
+def _load(authority: str | None, certificate: str | None, key: str | None) -> ssl.SSLContext:
+    """Return a TLS context. With the cluster's CA, the caller must call check_server_name(). Otherwise, the system's CAs apply."""
     with _naming("tls_ca", authority):
         context = ssl.create_default_context(ssl.Purpose.SERVER_AUTH, cafile=authority)
     context.check_hostname = authority is None

@@ -15,7 +15,11 @@ defmodule Kathikon.Connector do
   def connect(client, node, options, ms) do
     {host, until} = {String.to_charlist(node.host), now() + ms}
     {kind, options} = if node.tls, do: {:ssl, options ++ TLS.options(client.tls, host)}, else: {:gen_tcp, options}
-    open = &kind.connect(&1, node.port, [family(&1) | options], &2)
+
+    open = fn address, ms ->
+      with {:ok, socket} when kind == :ssl <- kind.connect(address, node.port, [family(address) | options], ms),
+           do: TLS.check_name(socket, client.tls, host)
+    end
 
     with {:ok, addresses} <- resolve(client, node, host),
          failed = Enum.reverse(Nodes.get({:failed, node}) || []),

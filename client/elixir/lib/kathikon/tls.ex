@@ -6,13 +6,57 @@ defmodule Kathikon.TLS do
 
   @key_types [:PrivateKeyInfo, :RSAPrivateKey, :ECPrivateKey]
 
-  # Returns the options for :ssl.connect/4. A certificate signed by the cluster's CA must be valid for
-  # server use, but its host name is not checked. Without a cluster CA, the system's CAs and host name
-  # verification apply.
+  # Returns the options for :ssl.connect/4. With the cluster's CA, the caller must also call check_name/3.
+  # Otherwise, the system's CAs and host name verification apply.
   @spec options(map(), charlist()) :: keyword()
   def options(%{tls_ca: ca, tls_cert: cert, tls_key: key}, host) do
     own = if cert, do: last_valid([certfile: cert, keyfile: key || cert], &read_pair/1), else: []
     [verify: :verify_peer, log_level: :none] ++ trusted(ca, host) ++ own
+  end
+
+  # Closes the socket unless the server's certificate names the dialed host or a node. The CA may also
+  # serve other services.
+  @spec check_name(term(), map(), charlist()) :: {:ok, term()} | {:error, term()}
+  def check_name(socket, %{tls_ca: nil}, _), do: {:ok, socket}
+
+  def check_name(socket, _, host) do
+    with {:ok, der} <- :ssl.peercert(socket),
+         names = alternative_names(der),
+         false <- Enum.any?(names, &names_node?/1) or names_host?(der, host) do
+      :ssl.close(socket)
+      listed = if names == [], do: "no host", else: Enum.map_join(names, ", ", &show_name/1)
+      {:error, {:tls_alert, {:bad_certificate, "the server's certificate is for #{listed}, but must name #{host} or node-N.kathikon"}}}
+    else
+      true -> {:ok, socket}
+      error -> tap(error, fn _ -> :ssl.close(socket) end)
+    end
+  end
+
+  defp alternative_names(der) do
+    {:OTPCertificate, fields, _, _} = :public_key.pkix_decode_cert(der, :otp)
+    extensions = List.wrap(elem(fields, tuple_size(fields) - 1))
+    for {:Extension, {2, 5, 29, 17}, _, names} <- extensions, {kind, _} = name <- names, kind in [:dNSName, :iPAddress], do: name
+  end
+
+  defp names_node?({kind, name}), do: kind == :dNSName and to_string(name) =~ ~r/\Anode-[0-9]+\.kathikon\z/i
+
+  defp names_host?(der, host) do
+    wanted =
+      case :inet.parse_strict_address(host) do
+        {:ok, address} -> [ip: address]
+        _ -> [dns_id: :string.trim(host, :trailing, ~c".")]
+      end
+
+    :public_key.pkix_verify_hostname(der, wanted, match_fun: :public_key.pkix_verify_hostname_match_fun(:https))
+  end
+
+  defp show_name({:dNSName, name}), do: to_string(name)
+
+  defp show_name({:iPAddress, bytes}) do
+    case IO.iodata_to_binary(bytes) do
+      <<a, b, c, d>> -> Enum.join([a, b, c, d], ".")
+      address -> Enum.join(for(<<part::16 <- address>>, do: Integer.to_string(part, 16)), ":")
+    end
   end
 
   # The client connects to an IP address, so the server name is what the certificate must match.

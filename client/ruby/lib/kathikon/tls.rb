@@ -34,6 +34,15 @@ module Kathikon
   # renewed while the program runs. While a file is incomplete, or the certificate and the key do not
   # match, the previous contents stay in use.
   class TLSFiles
+    # Raises an exception unless the server's certificate names the dialed host or a node. The CA may also serve other services.
+    def self.check_server_name(certificate, host)
+      names = certificate.extensions.find { |extension| extension.oid == "subjectAltName" }&.value.to_s
+      accepted = [host.delete_suffix("."), *names.scan(/node-\d+\.kathikon/i)]
+      return if accepted.any? { |name| OpenSSL::SSL.verify_certificate_identity(certificate, name) }
+
+      raise OpenSSL::SSL::SSLError, "the server's certificate is for #{names.empty? ? "no host" : names}, but must name #{host} or node-N.kathikon"
+    end
+
     # `paths` is {authority:, certificate:, key:}.
     def initialize(paths)
       @paths, @lock = paths.transform_values { |path| path && File.expand_path(path) }, Mutex.new
@@ -56,8 +65,7 @@ module Kathikon
       nil
     end
 
-    # As in libkathikon, a certificate signed by the cluster's CA must be valid for server use, but its
-    # host name is not checked. Without a cluster CA, the system's CAs and host name verification apply.
+    # With the cluster's CA, check_server_name replaces OpenSSL's host name verification.
     def build_context
       @store = load_or_keep(@store) { read_authorities }
       @identity = load_or_keep(@identity) { read_identity } if @paths[:certificate]
