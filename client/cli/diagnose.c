@@ -67,7 +67,9 @@ static bool probe_ports(const struct endpoints *endpoints)
         enum port_protocol protocol = port_probe(node->host, node->port, PORT_MS);
         const char *why = protocol_mismatch(protocol);
         if (why != NULL) mismatches++;
-        if (protocol == PORT_CLOSES) {
+        /* A rejected certificate explains more than the probe can. */
+        if (protocol == PORT_CLOSES &&
+            strstr(diagnosis.client->engine.calls.node_error, "certificate") == NULL) {
             why = "closes connections without responding; is it the client port (7600 by default)?";
         }
         if (why == NULL || diagnosis.found[0] != '\0') continue;

@@ -1,18 +1,39 @@
 // The Users page, which manages permissions and access tokens.
 import {ask, bar, button, done, drop, el, facts, hex, lead_in, load_list, may, next_page, note, now, read_figure, send, sign,
   site, span, tag} from "./kit.js";
-import {new_id} from "./api.js";
+import {keep, new_id} from "./api.js";
 
 const DAY_MS = 86400000;
 const TOKENS_MAX = 4; // Per user. Expired tokens do not count.
 const ANYBODY = "anonymous";
 
-// Generates an access token in the browser and sends only its hash to the cluster. `kathikon user token` computes the same hash.
-async function make_token(name, days) {
+// Generates an access token in the browser. The cluster gets only its hash, which `kathikon user token` computes in the same way.
+async function new_token() {
   const token = "kth_" + new_id() + new_id();
   const hash = async (text) => hex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
-  await send("POST", ["users", name, "tokens"], {hash: await hash(await hash(token + "6b617468696b6f6e")), expires_in_ms: days * DAY_MS || undefined});
+  return {token, hash: await hash(await hash(token + "6b617468696b6f6e"))};
+}
+
+async function make_token(name, days) {
+  const {token, hash} = await new_token();
+  await send("POST", ["users", name, "tokens"], {hash, expires_in_ms: days * DAY_MS || undefined});
   return token;
+}
+
+const show_token = (token) =>
+  ask({title: "Save this access token", button: "Done", body: () => ["The token will not be shown again.", el("pre", {tabindex: "0", "aria-label": "Token"}, token)]});
+
+// The first user ends anonymous access, so it gets its access token in the same request, and the browser signs in with that token.
+async function add_first_user() {
+  const {token, hash} = await new_token();
+  const made = await ask({
+    title: "New administrator", button: "Create", fields: [{name: "name", label: "Name", value: "admin"}],
+    body: "The first user has full access, and clients without an access token lose theirs.",
+    submit: ({name}) => send("PUT", ["users", name], {rights: ["cluster"], hash}),
+  });
+  if (!made) return;
+  await show_token(token);
+  await send("POST", ["login"], {token}).then(({session}) => keep(session)).finally(() => location.reload());
 }
 
 async function add_token(name) {
@@ -22,7 +43,7 @@ async function add_token(name) {
     submit: ({days}) => make_token(name, read_figure("Days", days)),
     said: () => "The access token was created.",
   });
-  if (token) ask({title: "Save this access token", button: "Done", body: () => ["The token will not be shown again.", el("pre", {tabindex: "0", "aria-label": "Token"}, token)]});
+  if (token) show_token(token);
 }
 
 async function edit(user, users) {
@@ -71,10 +92,9 @@ export default {
   load: load_list("users"),
   view: (at, {users, cursor}) => [
     users.some(({name, rights}) => name === ANYBODY && rights.includes("cluster")) ? lead_in(sign("warning"), "Access control is off, so any client that can " +
-      "reach this node has full access. To turn it on, create a user with the cluster permission and sign in with that user's token. " +
-      "Then remove the permissions of anonymous.") :
+      "reach this node has full access. To turn it on, create an administrator. If anonymous still has permissions then, remove them.") :
       !may("cluster") && lead_in("You can see only your own user. Listing other users requires the cluster permission."),
-    bar(button("New user…", () => edit(null, users), {needs: "cluster"})),
+    bar(button("New user…", () => site.has_users || !crypto.subtle ? edit(null, users) : add_first_user(), {needs: "cluster"})),
     !crypto.subtle && may("cluster") && note("The dashboard can create access tokens only over HTTPS or on localhost. Use kathikon user token instead."),
     el("ul.cards", users.map(card)),
     next_page("users", {cursor}),

@@ -30,7 +30,7 @@ x-node: &node
     # To keep a rollback open during an upgrade, set this variable to the current feature level in the file .env.
     KATHIKON_HOLD_LEVEL: ${KATHIKON_HOLD_LEVEL:-}
   healthcheck:
-    test: [CMD, kathikon, --timeout, 3s, stats]
+    test: [CMD, kathikon, --token-file, /var/lib/kathikon/node/pass, --timeout, 3s, stats]
     interval: 10s
     start_period: 60s
 

@@ -111,7 +111,7 @@ void first_admin_run(struct first_admin *first, uint64_t now_ms)
     if (first->path[0] == '\0' || first->in_flight > 0 || now_ms < first->retry_ms) return;
     const struct fsm *fsm = replica == NULL ? NULL : replica_state(replica);
     if (fsm == NULL) return;
-    bool has_users = fsm_users_index(fsm) != 0 && !first->has_begun;
+    bool has_users = fsm_user_count(fsm) > 0 && !first->has_begun;
     if (has_users || fsm_user_find(fsm, slice_text(NAME), &user)) {
         first->path = "";
         return;

@@ -27,8 +27,8 @@ struct first_admin {
     enum kth_status logged_status; /* Status of the last error that was logged. */
 };
 
-/* Initializes @first. @path is the setting's value and must outlive @first. If @path is empty, a
- * new cluster is open to all clients. */
+/* Initializes @first. @path is the setting's value and must outlive @first. If @path is empty, no
+ * administrator is created. */
 void first_admin_init(struct first_admin *first, struct node_service *service, const char *path);
 void first_admin_release(struct first_admin *first);
 

@@ -1,5 +1,5 @@
-/* marker_file.h - Empty files whose existence records unfinished work across a restart. The
- * functions block. */
+/* marker_file.h - Empty files whose existence records a fact across a restart. The functions
+ * block. */
 #ifndef KTH_NODE_STORAGE_MARKER_FILE_H
 #define KTH_NODE_STORAGE_MARKER_FILE_H
 
@@ -9,6 +9,8 @@
 #define MARKER_REPAIR "repair-pending"
 /* The data files belong to a restore that has not finished. A successful start removes this file. */
 #define MARKER_RESTORE "restore.tmp"
+/* The node was removed from its cluster, or replaced. */
+#define MARKER_REMOVED "removed"
 /* Exists only for a moment, to test whether the disk works. */
 #define MARKER_PROBE "probe.tmp"
 

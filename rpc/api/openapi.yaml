@@ -2053,6 +2053,8 @@ paths:
       description: |
         `rights` replaces all of the user's permissions. If the permissions change, the cluster closes the user's connections, which
         ends any requests waiting on them.
+
+        The first user ends anonymous access, so an anonymous client must give that user the `cluster` permission and a `hash`.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -2062,7 +2064,9 @@ paths:
               type: object
               additionalProperties: false
               required: [rights]
-              properties: {rights: {$ref: '#/components/schemas/Rights'}}
+              properties:
+                rights: {$ref: '#/components/schemas/Rights'}
+                hash: {type: string, pattern: '^[0-9a-f]{64}$', description: 'Also adds this access token, which never expires; see `addToken`'}
             example: {rights: ['enqueue,claim:mail.*', 'inspect:*']}
       responses:
         '200':
@@ -2101,7 +2105,7 @@ paths:
             curl --json "{\"hash\":\"${hash%% *}\"}" localhost:7680/v1/users/ci/tokens
 
         A user can have four access tokens. A fifth token is accepted only if one of the four has expired, and replaces that token. This
-        request is idempotent.
+        request is idempotent. A revoked access token is rejected with 409.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true

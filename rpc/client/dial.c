@@ -192,10 +192,11 @@ bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now
     return true;
 }
 
-bool dial_start_at(struct dial *dial, const union socket_address *address, uint64_t now_ms,
-                   uint32_t timeout_ms)
+bool dial_start_at(struct dial *dial, const struct address *name,
+                   const union socket_address *address, uint64_t now_ms, uint32_t timeout_ms)
 {
     reset(dial, now_ms, timeout_ms, timeout_ms);
+    dial->name = *name;
     dial->addresses[dial->address_count++] = *address;
     return try_address(dial, now_ms);
 }
@@ -282,7 +283,7 @@ static bool finish_connect(struct dial *dial, uint64_t now_ms, const char *name)
         return next_address(dial, now_ms);
     }
     if (dial->tls != NULL) {
-        dial->secure = tls_socket_new(dial->tls);
+        dial->secure = tls_socket_new(dial->tls, dial->name.host);
         if (dial->secure == NULL) {
             (void)snprintf(dial->why, sizeof dial->why, "not enough memory for TLS");
             return false;

@@ -84,9 +84,10 @@ void dial_init_like(struct dial *dial, const struct dial *model);
 bool dial_start(struct dial *dial, const struct endpoint *endpoint, uint64_t now_ms,
                 uint32_t connect_ms, uint32_t handshake_ms);
 
-/* Like dial_start(), but connects only to @address, and uses @timeout_ms for both timeouts. */
-bool dial_start_at(struct dial *dial, const union socket_address *address, uint64_t now_ms,
-                   uint32_t timeout_ms);
+/* Like dial_start(), but connects only to @address of the host @name, and uses @timeout_ms for both
+ * timeouts. */
+bool dial_start_at(struct dial *dial, const struct address *name,
+                   const union socket_address *address, uint64_t now_ms, uint32_t timeout_ms);
 
 /* Returns how many addresses of the host come after the one in use. */
 uint32_t dial_untried_count(const struct dial *dial);

@@ -92,10 +92,11 @@ static bool start_at_next_address(struct scouts *scouts, const struct scout_task
         if (scout->address < scout->dial.address) scout->address = scout->dial.address;
         while (scout->dial.state == DIAL_CONNECTING &&
                scout->address + 1 < scout->dial.address_count) {
-            /* The address is copied, because the new scout may replace this one. */
+            /* These are copies, because the new scout may replace this one. */
+            const struct address name = scout->dial.name;
             const union socket_address address = scout->dial.addresses[++scout->address];
             struct dial *dial = scout_prepare(scouts, task, scout->node, now_ms);
-            if (dial_start_at(dial, &address, now_ms, TIMEOUT_MS)) return true;
+            if (dial_start_at(dial, &name, &address, now_ms, TIMEOUT_MS)) return true;
         }
     }
     return false;
@@ -115,7 +116,7 @@ static void start_next(struct scouts *scouts, const struct scout_task *task, uin
     }
     if (scouts->address < task->dial->address) scouts->address = task->dial->address;
     while (!started && scouts->address + 1 < task->dial->address_count) {
-        started = dial_start_at(scout_prepare(scouts, task, task->node, now_ms),
+        started = dial_start_at(scout_prepare(scouts, task, task->node, now_ms), &task->dial->name,
                                 &task->dial->addresses[++scouts->address], now_ms, TIMEOUT_MS);
     }
     if (!started) started = start_at_next_address(scouts, task, now_ms);

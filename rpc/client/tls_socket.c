@@ -7,11 +7,11 @@
 
 #define SEAL_BYTES (256u * 1024) /* Maximum bytes to encrypt at once. */
 
-struct tls_socket *tls_socket_new(struct tls *tls)
+struct tls_socket *tls_socket_new(struct tls *tls, const char *host)
 {
     struct tls_socket *secure = malloc(sizeof *secure);
     if (secure == NULL) return NULL;
-    secure->session = tls_client_session_new(tls, &secure->stale);
+    secure->session = tls_client_session_new(tls, host, &secure->stale);
     if (secure->session == NULL) {
         free(secure);
         return NULL;

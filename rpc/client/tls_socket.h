@@ -20,9 +20,9 @@ struct tls_socket {
     struct error stale; /* Why changed certificate files were rejected, if they were. */
 };
 
-/* Creates a client session that accepts only certificates signed by the CA in @tls. Rereads the
- * certificate files if they have changed. Returns NULL if memory runs out. */
-struct tls_socket *tls_socket_new(struct tls *tls);
+/* Creates a client session that accepts only a certificate from the CA in @tls that names @host or
+ * a node. Rereads the certificate files if they have changed. Returns NULL if memory runs out. */
+struct tls_socket *tls_socket_new(struct tls *tls, const char *host);
 void tls_socket_free(struct tls_socket *secure); /* Accepts NULL. */
 
 /* Return the number of bytes transferred, 0 at the end of the stream, or -1 with errno set.

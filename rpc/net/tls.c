@@ -25,6 +25,7 @@ struct tls_session {
     struct buffer out;
     bool ready;
     bool corked;
+    enum tls_role role;
     char *peer_name;
     unsigned char purpose[32];
     gnutls_typed_vdata_st wanted[2]; /* Requirements on the peer's certificate. */
@@ -64,17 +65,22 @@ static int on_pull_timeout(gnutls_transport_ptr_t pointer, unsigned ms)
 
 /* ---- Sessions ---- */
 
+static bool is_client(enum tls_role role)
+{
+    return role == TLS_CLIENT || role == TLS_CLIENT_OF_ANY;
+}
+
 /* Sets the key purpose and the name that the peer's certificate must have. */
 static void set_wanted(struct tls_session *session, enum tls_role role)
 {
-    const char *purpose = role == TLS_CLIENT ? GNUTLS_KP_TLS_WWW_SERVER : GNUTLS_KP_TLS_WWW_CLIENT;
+    const char *purpose = is_client(role) ? GNUTLS_KP_TLS_WWW_SERVER : GNUTLS_KP_TLS_WWW_CLIENT;
     (void)snprintf((char *)session->purpose, sizeof session->purpose, "%s", purpose);
     session->wanted[0] = (gnutls_typed_vdata_st){
         .type = GNUTLS_DT_KEY_PURPOSE_OID,
         .data = session->purpose,
     };
     session->wanted_count = 1;
-    if (session->peer_name == NULL) return;
+    if (session->peer_name == NULL || role == TLS_CLIENT_OF_ANY) return;
     session->wanted[session->wanted_count++] = (gnutls_typed_vdata_st){
         .type = GNUTLS_DT_DNS_HOSTNAME,
         .data = (unsigned char *)session->peer_name,
@@ -147,7 +153,7 @@ void tls_read_from(struct gnutls_session_int *gnutls, struct tls_source *source)
 
 static int set_up(struct tls_session *session, const struct tls *tls, enum tls_role role)
 {
-    unsigned side = role == TLS_CLIENT ? GNUTLS_CLIENT : GNUTLS_SERVER;
+    unsigned side = is_client(role) ? GNUTLS_CLIENT : GNUTLS_SERVER;
     int code = gnutls_init(&session->gnutls, side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL);
     if (code != 0) {
         session->gnutls = NULL;
@@ -155,7 +161,7 @@ static int set_up(struct tls_session *session, const struct tls *tls, enum tls_r
     }
     session->keys = acquire_keys(tls, session->gnutls);
     if (session->keys == NULL) return GNUTLS_E_MEMORY_ERROR;
-    if (role != TLS_CLIENT) {
+    if (!is_client(role)) {
         gnutls_certificate_server_set_request(
             session->gnutls, role == TLS_SERVER ? GNUTLS_CERT_REQUEST : GNUTLS_CERT_REQUIRE);
     }
@@ -176,6 +182,8 @@ struct tls_session *tls_session_new(const struct tls *tls, enum tls_role role,
 {
     struct tls_session *session = calloc(1, sizeof *session);
     if (session == NULL) return NULL;
+    KTH_ASSERT(peer_name != NULL || role != TLS_CLIENT_OF_ANY);
+    session->role = role;
     buffer_init(&session->out, OUT_MAX);
     if (peer_name != NULL) {
         session->peer_name = strdup(peer_name);
@@ -191,12 +199,13 @@ struct tls_session *tls_session_new(const struct tls *tls, enum tls_role role,
     return session;
 }
 
-struct tls_session *tls_client_session_new(struct tls *tls, struct error *stale_out)
+struct tls_session *tls_client_session_new(struct tls *tls, const char *host,
+                                           struct error *stale_out)
 {
     (void)pthread_mutex_lock(&tls->lock);
     (void)tls_refresh(tls);
     *stale_out = tls->rejection;
-    struct tls_session *session = tls_session_new(tls, TLS_CLIENT, NULL);
+    struct tls_session *session = tls_session_new(tls, TLS_CLIENT_OF_ANY, host);
     (void)pthread_mutex_unlock(&tls->lock);
     return session;
 }
@@ -248,6 +257,11 @@ static enum kth_status run_handshake(struct tls_session *session, struct error *
     /* A required certificate was already verified during the handshake. */
     if (code == 0 && session->wanted_count == 0) code = tls_check_client(session->gnutls, &shown);
     if (is_fatal(code)) return fail_session(session, code, err);
+    if (code == 0 && session->role == TLS_CLIENT_OF_ANY &&
+        tls_check_server_name(session->gnutls, session->peer_name, err) != KTH_OK) {
+        (void)gnutls_alert_send(session->gnutls, GNUTLS_AL_FATAL, GNUTLS_A_BAD_CERTIFICATE);
+        return KTH_ERR_REFUSED;
+    }
     session->ready = code == 0;
     return KTH_OK;
 }

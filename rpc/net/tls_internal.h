@@ -47,4 +47,8 @@ static inline enum kth_status tls_error(struct error *err, enum kth_status statu
     return error_set(err, status, "%s: %s", what, gnutls_strerror(code));
 }
 
+/* Returns KTH_ERR_REFUSED unless the certificate of the server of @gnutls is valid for @host or for
+ * the name of any node. Does not verify the certificate's chain. */
+enum kth_status tls_check_server_name(gnutls_session_t gnutls, const char *host, struct error *err);
+
 #endif

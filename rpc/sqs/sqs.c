@@ -137,7 +137,8 @@ static void reject(struct api_request *http, const struct problem *problem)
     if (is_login_error && api_client_is_anonymous(http->api_client)) {
         sqs_fail(&request->error, SQS_UNKNOWN_KEY,
                  "this cluster requires authentication; use an access token as the secret key, and "
-                 "the output of kathikon token --access-key as the access key");
+                 "the output of kathikon token --access-key as the access key. An administrator "
+                 "can allow other keys with 'kathikon user set anonymous cluster'");
     } else if (is_login_error) {
         sqs_fail(&request->error, SQS_UNKNOWN_KEY, "%.*s", (int)problem->detail.size,
                  (const char *)problem->detail.data);

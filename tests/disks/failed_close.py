@@ -82,6 +82,7 @@ class Commands(StoreTest):
         self.assertIn("the dump is incomplete", done.stderr)
 
     def test_a_rejected_token_file_fails_and_keeps_the_previous_access_token(self) -> None:
+        self.output_of(*self.cli, "user", "set", "anonymous", "cluster")
         self.output_of(*self.cli, "user", "set", "app", "enqueue:mail")
         self.check_writer(*self.cli, "user", "token", "app", "--token-to", self.mount / "app.token")
         self.output_of(*self.cli, "enqueue", "mail", "--queue", "mail", KATHIKON_TOKEN_FILE=str(self.bucket / "app.token"))

@@ -52,5 +52,9 @@ void sandbox_configuration_print(const struct sandbox *sandbox, const struct san
     if (strstr(settings, "http_hosts") == NULL && options->host != NULL) {
         hosts_print(options->host, file);
     }
+    /* A sandbox needs no credentials, even if --host lets other machines reach it. */
+    if (strstr(settings, "insecure") == NULL && options->host != NULL) {
+        (void)fputs("insecure = yes\n", file);
+    }
     (void)fprintf(file, "%s\n", settings);
 }

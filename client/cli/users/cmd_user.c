@@ -12,7 +12,6 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/token_file.h"
-#include "client/cli/users/permissions.h"
 #include "client/cli/users/revocation_check.h"
 #include "client/cli/users/token_output.h"
 #include "client/cli/users/user_pages.h"
@@ -144,8 +143,8 @@ static void warn_of_kept_expiry(const char *name)
                 name);
 }
 
-static int change(struct cli *cli, const char *name, const char *rights,
-                  const struct given_token *token)
+static int send_change(struct cli *cli, const char *name, const char *rights,
+                       const struct given_token *token)
 {
     static const char *const words[] = {"as it was", "created", "changed"};
     struct kth_user_change wanted;
@@ -174,6 +173,22 @@ static int change(struct cli *cli, const char *name, const char *rights,
     /* The anonymous user always exists, even before it has a stored record. */
     bool first = outcome == KTH_USER_CREATED && strcmp(name, USERS_ANONYMOUS) == 0;
     return report(cli, name, words[first ? KTH_USER_CHANGED : outcome], token);
+}
+
+/* Changes the user, and waits until the other nodes have applied the change, so that a new access
+ * token works on each of them. Returns the exit code. */
+static int change(struct cli *cli, const char *name, const char *rights,
+                  const struct given_token *token)
+{
+    struct kth_member_list *members = NULL;
+    /* The members come first, because the first user ends the access of an anonymous caller. */
+    enum kth_status status = kth_cluster(cli->client, &members);
+    if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+    int code = send_change(cli, name, rights, token);
+    (void)fflush(stdout); /* An interrupted wait must not lose the access token. */
+    if (code == CLI_OK) user_change_wait(cli, members);
+    kth_member_list_free(members);
+    return code;
 }
 
 /* --- user set --- */
@@ -242,9 +257,6 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     const struct kth_user *user = users_find(&found, name);
     bool there = user != NULL;
     bool keeps_expiry = has_other_expiry(user, token);
-    bool ends_leases = there && permissions_change_ends_leases(user->rights, rights);
-    const struct kth_user *anonymous_user = users_find(&found, USERS_ANONYMOUS);
-    bool open = anonymous_user != NULL && user_has_full_access(anonymous_user);
     users_free(&found);
     if (there && cli_given(cli, "expires") && token->text[0] == '\0') {
         return cli_usage(cli,
@@ -256,15 +268,6 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     if (wanted && token->text[0] == '\0' && !token_generate(token)) return CLI_REFUSED;
     code = change(cli, name, rights, token);
     if (code == CLI_OK && keeps_expiry) warn_of_kept_expiry(name);
-    if (code == CLI_OK && ends_leases) {
-        cli_message("warning: user '%s' has lost a permission for all queues, so any jobs that its "
-                    "workers are running lose their leases; check for retried or discarded jobs",
-                    name);
-    }
-    if (code == CLI_OK && open && !anonymous) {
-        cli_message("clients without an access token still have full access; to restrict them, run "
-                    "kathikon user set anonymous none");
-    }
     return code;
 }
 
@@ -290,7 +293,7 @@ const struct cli_command command_user_set = {
     "with that prefix. `monitor` shows statistics, but no jobs. `operate` can view, retry and\n"
     "cancel jobs, but hides their contents. `cluster` allows everything, and `none` nothing.\n\n"
     "A new user's access token is printed once. Clients read it from KATHIKON_TOKEN, or from the\n"
-    "file in KATHIKON_TOKEN_FILE.\n",
+    "file in KATHIKON_TOKEN_FILE. The first user ends anonymous access, so give it `cluster`.\n",
     set_flags, set_run};
 
 /* --- user token --- */

@@ -84,28 +84,3 @@ void permission_report_monitored(struct kth_client *client, struct slice queue)
         }
     }
 }
-
-/* Returns true if the permissions in @text grant one of @verbs, on all queues or on any queue. */
-static bool grants(const char *text, uint8_t verbs, bool on_all_queues)
-{
-    struct buffer rights;
-    struct user_right right;
-    bool is_granted = false;
-    buffer_init(&rights, USER_RIGHTS_BYTES_MAX);
-    rights_parse(text, &rights);
-    for (struct slice rest = buffer_slice(&rights);
-         !is_granted && user_right_next(&rest, &right);) {
-        bool covers = !on_all_queues || slice_equal(right.pattern, slice_text("*"));
-        is_granted =
-            (right.verbs & COMMAND_VERB_CLUSTER) != 0 || (covers && (right.verbs & verbs) != 0);
-    }
-    buffer_release(&rights);
-    return is_granted;
-}
-
-bool permissions_change_ends_leases(const char *before, const char *after)
-{
-    const uint8_t verbs = COMMAND_VERB_CLAIM | COMMAND_VERB_MANAGE;
-    return grants(before, COMMAND_VERB_CLAIM, false) && grants(before, verbs, true) &&
-           (!grants(after, verbs, true) || !grants(after, COMMAND_VERB_CLAIM, false));
-}

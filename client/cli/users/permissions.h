@@ -25,9 +25,4 @@ void permission_report(const char *what, enum permission needed, struct slice qu
  * for any queue. */
 void permission_report_monitored(struct kth_client *client, struct slice queue);
 
-/* Returns true if replacing a user's permissions @before with @after takes away `claim:*`,
- * `manage:*` or `cluster`, and the user's workers lose their sessions as a result.
- * See "Sessions" in node/access/README.md. */
-bool permissions_change_ends_leases(const char *before, const char *after);
-
 #endif

@@ -65,7 +65,7 @@ static void warn(const struct check *check)
         "if a majority remains (kathikon cluster status shows its progress)");
 }
 
-void revocation_check(const struct cli *cli, const struct kth_member_list *members)
+static void wait_for_nodes(const struct cli *cli, const struct kth_member_list *members, bool warns)
 {
     struct check check = {.members = members,
                           .cluster_id = cli->client->engine.calls.cluster_id,
@@ -93,8 +93,18 @@ void revocation_check(const struct cli *cli, const struct kth_member_list *membe
             node_views_refresh(check.views);
             if (os_now_ms() >= end_ms) break;
         }
-        warn(&check);
+        if (warns) warn(&check);
         node_views_free(check.views);
     }
     kth_member_list_free(current);
+}
+
+void revocation_check(const struct cli *cli, const struct kth_member_list *members)
+{
+    wait_for_nodes(cli, members, true);
+}
+
+void user_change_wait(const struct cli *cli, const struct kth_member_list *members)
+{
+    wait_for_nodes(cli, members, false);
 }

@@ -10,4 +10,8 @@
  * Shortens the client's timeout. */
 void revocation_check(const struct cli *cli, const struct kth_member_list *members);
 
+/* Waits in the same way, but prints nothing. A node that lags for longer responds to an unknown
+ * access token with a retryable error. */
+void user_change_wait(const struct cli *cli, const struct kth_member_list *members);
+
 #endif

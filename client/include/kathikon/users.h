@@ -4,7 +4,7 @@
  * "enqueue,claim:mail.* inspect:*". Each permission consists of one or more verbs (inspect,
  * enqueue, claim, manage), a colon, and a queue name. A trailing * matches every queue with that
  * prefix. "cluster" allows everything, and "none" allows nothing. A client without an access token
- * acts as the "anonymous" user, which has full access until you change its permissions.
+ * acts as the "anonymous" user, which has full access until the first user is created.
  *
  * The verb monitor shows queues and statistics, but no jobs. The verb operate allows retrying and
  * cancelling jobs. It hides their contents, so the functions that return jobs still need inspect.

@@ -20,6 +20,7 @@ let server, claimer;
 before(async () => {
   server = await node();
   claimer = new Client({url: server.url, token});
+  await client.request("PUT", "/v1/users/anonymous", {rights: ["cluster"]});
   await client.request("PUT", "/v1/users/claimer", {rights: ["claim:*"]});
   await client.request("POST", "/v1/users/claimer/tokens", {hash: sha256(sha256(`${token}6b617468696b6f6e`))});
 });

@@ -19,6 +19,7 @@ class ClustersTest(unittest.TestCase):
             self.enterContext(mock.patch.dict(registry, clear=True))
         urls = [self.enterContext(node()) for _ in range(2)]
         own, admin = (self.enterContext(Client(url)) for url in urls)
+        admin.request("PUT", "/v1/users/anonymous", {"rights": ["cluster"]})
         admin.request("PUT", "/v1/users/billing", {"rights": ["enqueue,claim:bill*"]})
         admin.request("POST", "/v1/users/billing/tokens", {"hash": HASH})
         billing = self.enterContext(Client(urls[1], token=TOKEN))

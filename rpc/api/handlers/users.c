@@ -99,20 +99,37 @@ static uint8_t read_rights(struct fields *fields, size_t key, struct buffer *rig
     return count;
 }
 
+static void read_hash(struct fields *fields, size_t key, uint8_t hash[KTH_TOKEN_HASH_BYTES])
+{
+    struct slice text = field_text(fields, key, HASH_DIGITS);
+    field_need(fields, key);
+    if (fields->fault.status != KTH_OK) return;
+    if (text.size == HASH_DIGITS && cursor_read_into(text, hash)) return;
+    field_error_set(&fields->fault, KTH_ERR_INVALID, "hash",
+                    "hash: expected the access token's hash as %u hex digits",
+                    (unsigned)HASH_DIGITS);
+}
+
+/* An optional hash adds an access token in the same step, which the first user needs. */
 void user_set(struct api_request *request)
 {
-    static const char *const keys[] = {"rights"};
+    enum { RIGHTS, HASH, KEYS };
+    static const char *const keys[KEYS] = {"rights", "hash"};
     struct fields fields;
     struct buffer rights;
     buffer_init(&rights, USER_RIGHTS_BYTES_MAX);
-    fields_init(&fields, request->body, keys, 1, &request->texts);
-    uint8_t count = read_rights(&fields, 0, &rights);
-    const struct command_user_set set = {
+    fields_init(&fields, request->body, keys, KEYS, &request->texts);
+    uint8_t count = read_rights(&fields, RIGHTS, &rights);
+    struct command_user_set set = {
         .what = USER_SET_RIGHTS,
         .right_count = count,
         .name = request->names[0],
         .rights = buffer_slice(&rights),
     };
+    if (field_is_given(&fields, HASH)) {
+        set.what |= USER_ADD_TOKEN;
+        read_hash(&fields, HASH, set.hash);
+    }
     if (!api_reject_if_invalid(request, &fields.fault)) {
         struct buffer *command = api_command(request);
         command_encode_user_set(command, &set);
@@ -144,17 +161,6 @@ static void on_token(struct api_request *request)
     user_json_token_id(out, *id);
     json_add_text(out, "outcome", slice_text(outcome == USER_SAME ? "same" : "created"));
     api_respond_object(request, outcome == USER_SAME ? 200 : 201);
-}
-
-static void read_hash(struct fields *fields, size_t key, uint8_t hash[KTH_TOKEN_HASH_BYTES])
-{
-    struct slice text = field_text(fields, key, HASH_DIGITS);
-    field_need(fields, key);
-    if (fields->fault.status != KTH_OK) return;
-    if (text.size == HASH_DIGITS && cursor_read_into(text, hash)) return;
-    field_error_set(&fields->fault, KTH_ERR_INVALID, "hash",
-                    "hash: expected the access token's hash as %u hex digits",
-                    (unsigned)HASH_DIGITS);
 }
 
 /* The client keeps the access token and sends only its hash. */

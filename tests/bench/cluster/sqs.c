@@ -170,6 +170,10 @@ static void create_user(const struct bench *bench)
                    (unsigned)bench->cluster.client_ports[bench->leader]);
     const char *argv[] = {program, "--nodes", node, "user", "set", "sqs", "enqueue,claim,manage:*",
                           NULL};
+    const char *keep_open[] = {program, "--nodes",   node,      "user",
+                               "set",   "anonymous", "cluster", NULL};
+    PROCESS_CHECK(command_run(keep_open, NULL, token, sizeof token, errors, sizeof errors, 30000) ==
+                  0);
     PROCESS_CHECK(command_run(argv, NULL, token, sizeof token, errors, sizeof errors, 30000) == 0);
     token[strcspn(token, "\n")] = '\0';
     (void)strftime(client.time, sizeof client.time, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));

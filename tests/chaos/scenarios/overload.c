@@ -194,6 +194,8 @@ static void crowd_user(const struct field *field, char token_out[KTH_TOKEN_SIZE]
     struct kth_user_change change;
     struct kth_client *client = cluster_client(&field->cluster, 20000);
     kth_user_change_init(&change);
+    change.rights = "cluster";
+    PROCESS_CHECK(kth_user_set(client, "anonymous", &change, NULL) == KTH_OK);
     change.rights = "enqueue:default";
     change.token = token_out;
     PROCESS_CHECK(kth_token_new(token_out) == KTH_OK);

@@ -335,9 +335,10 @@ static void come_home(struct round *round)
     char command[2 * PROCESS_PATH_MAX];
     for (unsigned node = 0; node < HOME; node++) {
         (void)snprintf(command, sizeof(command),
-                       "kathikon --nodes %s:%u cluster dump --stale >'%s/old-%u.jsonl'",
+                       "kathikon --nodes %s:%u --token-file '%s/node%u/pass' cluster dump --stale "
+                       ">'%s/old-%u.jsonl'",
                        field->cluster.hosts[node], field->cluster.client_ports[node],
-                       field->cluster.folder, node);
+                       field->cluster.folder, node + 1, field->cluster.folder, node);
         tool_run(field, command);
     }
     merge(field);

@@ -98,6 +98,7 @@ within 30 suggests_redrive || fail "status suggests no redrive: $(cat out)"
 read -ra errors < <(sed -n 's/.*See kathikon \(errors.*\) for details.*/\1/p' out)
 exits 0 recovered "${errors[@]}"
 
+quietly kathikon user set anonymous cluster
 token=$(kathikon user set team 'monitor:*' 2>out)
 as_team() { # PERMISSIONS CODE TEXT ARGUMENT...
   local permissions

@@ -127,6 +127,7 @@ cat in-line dump >joined
 sed 's/$/\r/' at-line >converted
 # The dump blocks on the full pipe until it has lost its permission.
 jq -nc 'range(3000) | {worker: "filler"}' | on old enqueue --jsonl - >/dev/null 2>&1 || fail enqueue
+on old user set anonymous cluster 2>/dev/null || fail 'user set anonymous'
 on old user set admin cluster >token 2>/dev/null || fail 'user set'
 on old cluster dump 2>/dev/null |
   { read -r _ && on old --token-file token --yes user set anonymous 'enqueue:*' >/dev/null 2>&1 && jq -c 'select(.after == null)' >aborted; }

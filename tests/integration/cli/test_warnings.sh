@@ -39,6 +39,7 @@ warns '' queues set rate --rate 9/1d
 warns '' queues set rate --rate none
 passed 'queues set warns if a lower rate adds tokens'
 
+quietly "$kathikon" user set anonymous cluster
 token=$("$kathikon" user set producer enqueue:default 2>err) || fail "$(cat err)"
 printf '{"worker":"%s"}\n' a >short
 printf '{"worker":"%s"}\n' a b c >long

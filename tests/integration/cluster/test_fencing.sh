@@ -140,7 +140,7 @@ expect_text "$scratch/out" 'fenced off'
 "$kathikon" --nodes "$first" cluster status >/dev/null 2>"$scratch/out"
 expect_text "$scratch/out" 'node 1 is fenced off'
 # What its page makes of it: nobody is to start the other old nodes again.
-curl -s "http://$http/v1/cluster?stale=true" >"$scratch/cluster"
+curl -s -H "Authorization: Bearer $(<"$scratch/r/1/pass")" "http://$http/v1/cluster?stale=true" >"$scratch/cluster"
 cp -r client/dashboard "$scratch/page"
 echo '{"type": "module"}' >"$scratch/page/package.json" # which Node.js 18 has to be told
 node --input-type=module -e 'const {rules} = await import(process.argv[1]);
@@ -152,12 +152,15 @@ passed 'it says so at /readyz, in its log, on its page, and to whoever asks it a
 # ---- Backups ----
 expect_backup 40 "$old,$new"
 expect_no_backup 4 'fenced off' "$first" --timeout "$((500 * factor))ms"
-expect_backup 27 "$old,$new" --from "$first" --stale
-passed 'a fenced-off node serves a backup only with --stale'
+expect_no_backup 4 "use the file 'pass'" "$first" --stale --timeout "$((500 * factor))ms"
+as_first=(--token-file "$scratch/r/1/pass")
+expect_no_backup 4 'fenced off' "$first" "${as_first[@]}" --timeout "$((500 * factor))ms"
+expect_backup 27 "$first" "${as_first[@]}" --stale
+passed 'a fenced-off node serves a backup only with --stale, and only to its local administrator'
 
 # ---- The jobs that only it has ----
-"$kathikon" --nodes "$first" cluster dump --stale >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
-curl -s "http://$http/v1/jobs?whole=true&stale=true&state=available&limit=1000" >"$scratch/whole"
+"$kathikon" --nodes "$first" "${as_first[@]}" cluster dump --stale >"$scratch/dump" 2>"$scratch/out" || fail "dump: $(cat "$scratch/out")"
+curl -s -H "Authorization: Bearer $(<"$scratch/r/1/pass")" "http://$http/v1/jobs?whole=true&stale=true&state=available&limit=1000" >"$scratch/whole"
 before=$(stored "$new")
 for round in first second; do
   "$kathikon" --nodes "$new" cluster load "$scratch/dump" >"$scratch/out" 2>&1 || fail "the $round load: $(cat "$scratch/out")"

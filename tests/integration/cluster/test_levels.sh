@@ -59,9 +59,10 @@ export KATHIKON_NODES=${node_address[old/3]}
 expect_status ".level == $floor and [.lost_members[].node] == [1, 2]"
 start_member old/1
 within 30 has_health old/1 fenced || fail "the old node is not fenced off: $(tail -n 3 "$scratch/old/1.log")"
-[ "$(at old/1 --json stats --stale 2>/dev/null | jq .level)" = "$too_old" ] || fail 'the fenced node has changed its level'
-at old/1 cluster dump --stale >"$scratch/old.jsonl" 2>"$scratch/out" || fail "no dump of the fenced node: $(cat "$scratch/out")"
-at old/1 cluster backup "$scratch/old.kth" --stale >"$scratch/out" 2>&1 || fail "no backup of the fenced node: $(cat "$scratch/out")"
+as_old() { at old/1 --token-file "$scratch/old/1/pass" "$@"; }
+[ "$(as_old --json stats --stale 2>/dev/null | jq .level)" = "$too_old" ] || fail 'the fenced node has changed its level'
+as_old cluster dump --stale >"$scratch/old.jsonl" 2>"$scratch/out" || fail "no dump of the fenced node: $(cat "$scratch/out")"
+as_old cluster backup "$scratch/old.kth" --stale >"$scratch/out" 2>&1 || fail "no backup of the fenced node: $(cat "$scratch/out")"
 "$kathikon" cluster load --jobs-only "$scratch/old.jsonl" 2>"$scratch/out" || fail "the merge: $(cat "$scratch/out")"
 expect_text "$scratch/out" 'merge: 1 new jobs to run'
 for id in "$shared" "$only_old"; do

@@ -16,6 +16,8 @@ tree=$scratch/tree
 suite=$tree/tests/integration/workers
 mkdir "$tree"
 release_extract "$tree" tests
+# The upgrade step for a cluster with users whose other clients are anonymous.
+sed -i '\,"PUT"\, "/v1/users/app",{h;s,app.*,anonymous"\, {"rights": ["cluster"]}),;G}' "$suite/token_run.py"
 
 use_released_clients() {
   release_build

@@ -139,6 +139,7 @@ printf '#!/bin/sh\nKTH_PRETEND_LEVEL=%d exec "%s" "$@"\n' "$level" "$kathikond" 
 chmod +x "$ours"
 cluster_stores_payloads "$nodes_c" # so that the snapshots below have payloads
 runs "$holder" "$before"           # The operator sets the hold before the upgrade.
+quietly "$old_cli" user set anonymous cluster # The clients below have no access token, but create users.
 operates
 passed "the nodes of $version ignore the hold, and today's CLI inspects them and backs them up"
 

@@ -142,6 +142,7 @@ class EnqueueTest(BrowserTest):
     def test_the_form_follows_the_permissions_of_the_user(self):
         hidden, token = enqueue("drop"), "kth_" + secrets.token_hex(32)
         job = enqueue("team", after=[hidden])
+        ask(DESK, "PUT", "users/anonymous", {"rights": ["cluster"]})
         ask(DESK, "PUT", "users/clerk", {"rights": ["manage:team", "enqueue:drop"]})
         ask(DESK, "POST", "users/clerk/tokens", {"hash": sha256(sha256(token + b"kathikon".hex()))})
         self.screen(1440, "light")

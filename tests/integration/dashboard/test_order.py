@@ -150,6 +150,7 @@ class OrderTest(BrowserTest):
 
         job, token = self.enqueue(), "kth_" + secrets.token_hex(32)
         missing = f"You lack the operate permission on queue {self.queue}."
+        ask(DESK, "PUT", "users/anonymous", {"rights": ["cluster"]})
         allow(self.queue)
         secret = hashlib.sha256((token + b"kathikon".hex()).encode()).hexdigest()
         ask(DESK, "POST", "users/teller/tokens", {"hash": hashlib.sha256(secret.encode()).hexdigest()})

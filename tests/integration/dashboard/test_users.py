@@ -145,8 +145,14 @@ class UsersTest(BrowserTest):
         self.open(CLUB, "users")
         self.until_text("Access control is off")
         self.assertNotIn("Sign in", self.js("return document.body.innerText"))
-        tokens = {}
-        for name, rights in (("boss", "cluster"), ("reader", "inspect:mail"), ("wall", "monitor:*"), ("oncall", "operate,enqueue:mail"),
+        self.button("New user…").click()
+        self.until(lambda: "New administrator" in self.dialog())
+        self.fill(name="boss")
+        tokens = {"boss": self.until(lambda: self.js("return document.querySelector('dialog pre')?.innerText"))}
+        self.fill()
+        self.until(lambda: "Sign out boss" in self.js("return document.body.innerText"))
+        self.until(lambda: "Access control is off" not in self.text() and "no access" in self.text())
+        for name, rights in (("reader", "inspect:mail"), ("wall", "monitor:*"), ("oncall", "operate,enqueue:mail"),
                              ("mix", "operate:refunds\ninspect:mail")):
             self.button("New user…").click()
             self.fill(name=name, lines=rights)
@@ -154,13 +160,11 @@ class UsersTest(BrowserTest):
         self.until_text("expires in 2 d")
         self.check("users-some")
 
-        self.button("Sign in").click()
+        self.button("Sign out boss").click()
+        self.until(lambda: self.js("return document.querySelector('dialog [name=token]')"))
         self.find("dialog [name=token]").send_keys("kth_" + "0" * 64, Keys.ENTER)
         self.until(lambda: "no user has access token" in self.dialog())
         self.sign_in("boss", tokens["boss"])
-        self.until(lambda: self.js("return document.querySelector('[aria-label=\"Permissions…: anonymous\"]')")).click()
-        self.fill(lines="")
-        self.until(lambda: "Access control is off" not in self.text() and "no access" in self.text())
         for page, names in self.walk(pages):
             self.assertTrue(names or page in ("tasks", "batches", "events"), page)
 

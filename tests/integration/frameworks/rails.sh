@@ -65,6 +65,7 @@ switch_to_kathikon() {
 # copy_application NAME [PERMISSION...]: enters a copy of the generated application, and starts a node for it.
 copy_application() {
   cp -r "$scratch/shop" "$scratch/$1-shop" && cd "$scratch/$1-shop" && start_node "$1" &&
+    "$kathikon" user set anonymous cluster &&
     "$kathikon" user set shop enqueue,claim,inspect:{default,payments} "${@:2}" --token-to token && export KATHIKON_TOKEN_FILE=$PWD/token
 }
 

@@ -8,6 +8,7 @@ import urllib.parse
 import uuid
 
 from api import ADDRESS, HANG_S, ApiTest, document, get, post, send
+from users.accounts import hash_of, new_token
 
 # What the examples name, and tests have others for.
 JOB = "7f2c4acf5e77819aa5e025f250779b6a"
@@ -16,6 +17,8 @@ BATCH = "5c0e8a4b2d6f4f1a9c3b7e5d1f0a2b4c"
 NEW = "1d9f0c3e5a7b4b6c8d2e4f6a8b0c2d4e"
 TOKEN = "48211"
 NODE = "127.0.0.1:7702"
+ACCESS_TOKEN = "kth_000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
+HASH = "3cf2af6792d3f193a23b04f66d59a329f5e1b3aef37f6e2dd9994d94297e7859"
 
 QUEUES = ("mail", "urgent", "reports")
 WORK = ("complete", "fail", "snooze", "release", "extend", "progress")
@@ -33,9 +36,10 @@ SETTING = (
     ("PUT", "/v1/schedules/nightly", {"cron": "30 2 * * *", "zone": "Europe/Berlin",
                                       "job": {"worker": "report", "queue": "reports", "args": {"of": "yesterday"}}}),
     ("POST", "/v1/batches", {"id": BATCH, "note": "import of May"}),
+    ("PUT", "/v1/users/anonymous", {"rights": ["cluster"]}),
     ("PUT", "/v1/users/ci", {"rights": ["enqueue:build.*"]}),
 )
-ADD_TOKEN = ("POST", "/v1/users/ci/tokens", {"hash": "3cf2af6792d3f193a23b04f66d59a329f5e1b3aef37f6e2dd9994d94297e7859"})
+ADD_TOKEN = ("POST", "/v1/users/ci/tokens", {"hash": HASH})
 # And what else one operation wants. Those about nodes want each other, in the order of the document.
 BEFORE = {"deleteBatch": ("POST", f"/v1/batches/{BATCH}/close", None), "deleteToken": ADD_TOKEN, "login": ADD_TOKEN,
           **dict.fromkeys(("showCause", "listCauses"), ("POST", "/v1/queues/mail/pause", None))}
@@ -119,6 +123,9 @@ class ExampleTest(ApiTest):
     def prepare(self, operation):
         """All that its example wants to be there; returns what stands for what the examples name."""
         real = {SESSION: uuid.uuid4().hex, NEW: uuid.uuid4().hex, BATCH: uuid.uuid4().hex, NODE: os.environ["KTH_JOINS"]}
+        self.assertEqual(hash_of(ACCESS_TOKEN), HASH)
+        token = real[ACCESS_TOKEN] = new_token()  # The user's deletion revokes the previous access token permanently.
+        real.update({HASH: hash_of(token), HASH[:8]: hash_of(token)[:8]})
         for queue in QUEUES:
             empty(queue)
         for path in ("/v1/schedules/nightly", "/v1/users/ci"):

@@ -11,6 +11,7 @@ start_node node --http_hosts "$name:$front"
 http=${node_http[node]#*:}
 ready() { curl -sf -o /dev/null --max-time 5 "http://127.0.0.1:$http/readyz"; }
 within 30 ready || fail "the node is not ready: $(tail -n 3 "$scratch/node.log")"
+quietly "$kathikon" --token-file "$scratch/node/pass" user set anonymous cluster
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj "/CN=$name" -addext "subjectAltName=DNS:$name" \
   -keyout "$scratch/jobs.key" -out "$scratch/jobs.crt" 2>/dev/null || fail 'no certificate'
 cat "$scratch/jobs.crt" "$scratch/jobs.key" >"$scratch/jobs.pem"

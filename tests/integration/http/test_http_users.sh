@@ -49,6 +49,7 @@ curl -sD - "http://$KTH_HTTP/healthz" | matches -i strict-transport && fail 'pla
 token=kth_$(openssl rand -hex 32)
 half=$(printf %s6b617468696b6f6e "$token" | sha256sum)
 hash=$(printf %s "${half%% *}" | sha256sum)
+ask /v1/users/anonymous -f -X PUT --json '{"rights":["cluster"]}' >/dev/null
 ask /v1/users/admin -f -X PUT --json '{"rights":["cluster"]}' >/dev/null
 ask /v1/users/admin/tokens -f --json "{\"hash\":\"${hash%% *}\"}" >/dev/null || fail 'no administrator'
 set_rights mailer '["enqueue:mail.*"]'

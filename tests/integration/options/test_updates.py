@@ -189,10 +189,12 @@ class ScheduleTest(UpdateTest):
         self.assertTrue(self.node.call("GET", f"/v1/schedules/{name}")["paused"])
 
     def test_setting_a_schedule_needs_no_permission_to_inspect_its_queue(self):
+        self.kathikon("user set anonymous cluster")
         token = self.kathikon("user set deployer manage:name* enqueue:reports").stdout.strip()
         self.assertEqual(self.reset_flags({"queue": "secret", "priority": "1"}, {"queue": "reports"}, token=token), ["priority"])
 
     def test_a_user_who_may_not_read_a_schedule_gets_the_error_of_the_change(self):
+        self.kathikon("user set anonymous cluster")
         token = self.kathikon("user set producer enqueue:*").stdout.strip()
         self.assertIn("manage", self.cron_set(next(names), {}, code=1, token=token).stderr)
 

@@ -110,14 +110,13 @@ passed 'an unreadable CA or access token is rejected with the cause'
 
 # ---- The installation ----
 start_node old --segment_size 8M
-quietly "$kathikon" user set mailer none
+quietly "$kathikon" enqueue w
 stop_node old
 printf '%s\n' "data = \"$scratch/old\"" "advertise_client = '192.0.2.1:7600'" 'tls_clients = true' >prod/settings.conf
 works renew prod
 archived backup.conf | matches -x "KATHIKON_TOKEN_FILE=$scratch/old/pass" || fail "the backup has $(archived backup.conf)"
 rejects 'has the data of an earlier node' install <prod/node-1.tar
-rejects 'anonymous still has full access' install --use-data <prod/node-1.tar
-works install --use-data --allow-anonymous <prod/node-1.tar
+works install --use-data <prod/node-1.tar
 cp prod/node-1.tar installed.tar
 echo "data = $scratch/new" >prod/settings.conf
 works renew prod

@@ -53,6 +53,7 @@ class ClientTest(SandboxTest):
 
 class Clients(ClientTest):
     def test_python_with_an_access_token(self):
+        cli("user", "set", "anonymous", "cluster")
         token = cli("user", "set", "python", f"enqueue:{self.queue}", f"claim:{self.queue}")
         self.check("env", f"KATHIKON_TOKEN={token}", sys.executable, "clients/python.py")
 

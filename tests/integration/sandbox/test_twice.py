@@ -43,6 +43,7 @@ class Twice(SandboxTest):
             self.assertEqual((self.counted("repeated"), self.jobs("completed")), (300, completed))
 
     def test_the_claim_permission_is_enough(self):
+        cli("user", "set", "anonymous", "cluster")
         token = cli("user", "set", "worker", f"claim:{self.queue}")
         self.assert_repeats(URLS[0], {"Authorization": f"Bearer {token}"})
 

@@ -35,9 +35,10 @@ start_node node --audit_log "$scratch/audit"
 export KATHIKON_TIMEOUT=$((30 * factor))s
 url=http://${node_http[node]}
 
+works "$kathikon" user set anonymous cluster
 chart_grants 'monitor:*'
-within 30 grep -q 'user_set.*"ok"' audit || fail "the change is not audited: $(cat audit)"
-[ "$(grep -c user_set audit)" = 1 ] || fail "one change has several audit events: $(cat audit)"
+within 30 grep -q 'user_set.*prometheus.*"ok"' audit || fail "the change is not audited: $(cat audit)"
+[ "$(grep -c 'user_set.*prometheus' audit)" = 1 ] || fail "one change has several audit events: $(cat audit)"
 works "$kathikon" user set prometheus 'inspect:*'
 chart_grants 'inspect:*'
 works "$kathikon" user set prometheus 'monitor:*'

@@ -6,6 +6,7 @@ cd "$scratch" || exit 1
 
 start_node node
 export KATHIKON_TIMEOUT=$((30 * factor))s KTH_HTTP=${node_http[node]}
+quietly "$kathikon" user set anonymous cluster
 quietly "$kathikon" user set night operate:old operate,claim:other
 quietly "$kathikon" cluster snapshot
 stop_node node

@@ -5,6 +5,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
 . "$root/tests/integration/shell/cluster.sh"
+# shellcheck source=tests/integration/shell/server_names.sh
+. "$root/tests/integration/shell/server_names.sh"
 cd "$root" || exit 1
 
 certs=$scratch/certs
@@ -75,14 +77,21 @@ passed 'certificates say which node it is, and who may be a client'
 # ---- Who has a certificate for "mailer" is the user of that name, once there is one ----
 is_named() { [ "$(mailer --json whoami | jq -r .name)" = "$1" ]; }
 is_named anonymous || fail "without users he is $(mailer whoami)"
-all=${node_address[c/1]} tool user set mailer 'enqueue:mail' --no-token 2>"$scratch/out" || fail "no user: $(cat "$scratch/out")"
+as_node() { all=${node_address[c/1]} tool --token-file "$scratch/c/1/pass" "$@" 2>"$scratch/out" || fail "$*: $(cat "$scratch/out")"; }
+as_node user set mailer 'enqueue:mail' --no-token
 within 10 is_named mailer || fail "his certificate makes him $(mailer whoami)"
 mailer enqueue letter --queue mail >/dev/null || fail 'mailer may not enqueue'
 mailer enqueue letter --queue other >/dev/null 2>"$scratch/out" && fail 'mailer may do what his user may not'
 expect_text "$scratch/out" "user 'mailer' may not"
-all=${node_address[c/1]} tool user delete mailer --yes 2>/dev/null || fail 'mailer stays'
+as_node user delete mailer --yes
+mailer stats >/dev/null 2>"$scratch/out" && fail "a deleted user's certificate has access"
+expect_text "$scratch/out" 'requires authentication'
+as_node user set anonymous cluster
 within 10 is_named anonymous || fail "without his user he is $(mailer whoami)"
 passed 'a client is the user whom his certificate names'
+
+KATHIKON_TLS_CA=$certs/ca.crt check_server_names "$certs" "$kathikon" stats
+passed 'the CLI sends its access token only to a server whose certificate names the dialed host or a node'
 
 # ---- The port for monitoring, which speaks TLS as well ----
 code() { # PATH CODE [CURL'S OPTION...]

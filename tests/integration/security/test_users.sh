@@ -108,6 +108,8 @@ passed 'a cluster begins with its administrator'
 
 start_node new --log_level debug
 [ "$("$kathikon" --json whoami)" = '{"name":"anonymous","rights":["cluster"],"token":null}' ] || fail "at first: $("$kathikon" whoami)"
+refused 1 "without 'cluster' would lock you out" user set mailer 'enqueue:*'
+refused 1 'without a token would lock you out' user set admin cluster --no-token
 "$kathikon" user set admin cluster >"$scratch/admin" 2>"$scratch/out" || fail "user set: $(cat "$scratch/out")"
 is_token "$scratch/admin"
 [ "$(stat -c %a "$scratch/admin")" = 600 ] || fail "others may read a new token: $(stat -c %a "$scratch/admin")"
@@ -116,7 +118,8 @@ chmod 644 "$scratch/admin"
 expect_text "$scratch/warned" "other users can read the access token in $scratch/admin; run chmod 600"
 chmod 600 "$scratch/admin"
 "$kathikon" --token-file "$scratch/admin" whoami 2>&1 >/dev/null | grep . && fail 'it warns of a file of its owner alone'
-expect_text "$scratch/out" 'clients without an access token still have full access'
+refused 1 'kathikon user set anonymous cluster' stats
+quietly "$kathikon" --token-file "$scratch/admin" user set anonymous cluster
 refused 1 'would lock you out' user set anonymous none
 "$kathikon" user set mailer 'enqueue,claim,enqueue:mail.*' 'inspect:*' --expires 30d >"$scratch/mailer" 2>/dev/null || fail 'no second user'
 is_token "$scratch/mailer"
@@ -142,25 +145,14 @@ refused 0 'with a different expiry' user token ci --token-from "$scratch/store" 
 [ "$(row '.users[] | select(.name == "ci").tokens[0].expires_at_ms')" = null ] || fail "the expiry has changed: $(row .)"
 quietly "$kathikon" user token mailer --token-from "$scratch/mailer" --expires 30d
 contains "$scratch/said" 'different expiry' && fail 'a repeated --expires causes a warning'
-while read -r -a words; do # Each line has the number of warnings, and the next permissions.
-  quietly "$kathikon" user set ci "${words[@]:1}"
-  [ "$(grep -c 'lose their leases' "$scratch/said")" = "${words[0]}" ] || fail "${words[*]}: $(cat "$scratch/said")"
-done <<'END'
-0 claim:*
-0 cluster
-1 claim:a
-0 claim:a manage:*
-1 claim:a inspect:*
-0 claim:*
-1 manage:*
-0 enqueue:build.*
-END
 id=$(row '.users[] | select(.name == "ci").tokens[0].id' | tr -d '"')
 "$kathikon" user token ci --token-from - <"$scratch/store" 2>/dev/null || fail 'not from stdin'
 "$kathikon" user token ci >"$scratch/second" 2>/dev/null || fail 'no second token'
 "$kathikon" user revoke ci "$id" 2>/dev/null || fail "revoke $id"
 [ "$(row '.users[] | select(.name == "ci").tokens | length')" = 1 ] || fail "it has others: $(row .)"
+refused 1 'the access token was revoked' user set ci 'enqueue:build.*' --token-from "$scratch/store"
 "$kathikon" user delete ci --yes 2>/dev/null || fail 'ci stays'
+refused 1 'the access token was revoked' user set ci 'enqueue:build.*' --token-from "$scratch/second"
 [ "$(row '[.users[].name]')" = '["admin","anonymous","mailer"]' ] || fail "there are others: $(row .)"
 passed 'tokens come from a store, are exchanged, and go'
 

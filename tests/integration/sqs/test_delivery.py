@@ -139,6 +139,7 @@ class Delivery(unittest.TestCase):
 class Permissions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        kathikon("user", "set", "anonymous", "cluster")
         os.environ["KATHIKON_TOKEN"] = kathikon("user", "set", "admin", "cluster")
         token = kathikon("user", "set", "consumer", "claim:work*")
         cls.consumer = Client("json", kathikon("token", "--access-key", token=token), token)

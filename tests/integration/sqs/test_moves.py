@@ -175,6 +175,8 @@ class Moves(Fixture):
         self.assertEqual(self.tasks(), [])
 
     def test_a_task_has_only_the_permissions_of_its_user(self):
+        kathikon("user", "set", "anonymous", "cluster")
+
         def user(*permissions):
             token = kathikon("user", "set", "u" + uuid.uuid4().hex[:8], *permissions)
             return Client("json", kathikon("token", "--access-key", token=token), token, endpoint=TWO.endpoint)

@@ -54,6 +54,7 @@ make_certs ca
 make_certs node 1 127.0.0.1
 export SQS_ENDPOINT=https://127.0.0.1:7680 CURL_CA_BUNDLE=$certs/ca.crt AWS_CA_BUNDLE=$certs/ca.crt
 start_open_node --http_tls yes --tls_ca "$certs/ca.crt" --tls_cert "$certs/node-1.crt" --tls_key "$certs/node-1.key"
+KATHIKON_TLS_CA=$certs/ca.crt quietly kathikon user set anonymous cluster
 AWS_SECRET_ACCESS_KEY=$(KATHIKON_TLS_CA=$certs/ca.crt kathikon user set mailer 'enqueue,claim,manage:mail')
 AWS_ACCESS_KEY_ID=$(KATHIKON_TOKEN=$AWS_SECRET_ACCESS_KEY kathikon token --access-key)
 export AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY

@@ -15,7 +15,6 @@ blocks "$page" .
 [ "$(unless_hung python3 hello.py)" = hello ] || fail 'the first example does not work with dummy credentials'
 passed 'dummy credentials on an open node'
 
-KATHIKON_TOKEN=$(kathikon user set admin cluster) && export KATHIKON_TOKEN && kathikon user set anonymous none || exit 1
 # The example exports the credentials that all clients below use.
 # shellcheck source=/dev/null
 . ./run.sh >printed

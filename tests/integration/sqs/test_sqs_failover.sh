@@ -19,11 +19,10 @@ sed -Ei 's/(timeout (client|server)) .*/\1 1d/' haproxy.cfg # Only the health ch
 PATH=$PATH:/usr/sbin haproxy -f haproxy.cfg -n 100 -db >haproxy.log 2>&1 &
 within 30 curl -sf -o /dev/null "$SQS_ENDPOINT/readyz" || fail "HAProxy does not serve: $(cat haproxy.log)"
 
+quietly kathikon --nodes "$nodes" user set anonymous cluster
 AWS_SECRET_ACCESS_KEY=$(kathikon --nodes "$nodes" user set app 'enqueue,claim,manage:failover') || exit 1
 AWS_ACCESS_KEY_ID=$(KATHIKON_TOKEN=$AWS_SECRET_ACCESS_KEY kathikon token --access-key) || exit 1
 export AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
-knows_user() { curl -sf -o /dev/null -H "Authorization: Bearer $AWS_SECRET_ACCESS_KEY" "http://127.0.0.1:$((${1#*:} + 80))/v1/whoami?stale=true"; }
-for address in ${nodes//,/ }; do within 30 knows_user "$address" || fail "$address does not know the user"; done
 python3 "$here/failover_client.py" >sent 2>client.log &
 client=$!
 

@@ -14,6 +14,7 @@ class TokenRun(ProducerRun):
     async def add_user(self) -> None:
         self.node = self.links[0].node = await self.cluster("users")
         self.token_file = self.folder / "token"
+        await self.node.call("PUT", "/v1/users/anonymous", {"rights": ["cluster"]})
         await self.node.call("PUT", "/v1/users/app", {"rights": ["enqueue:*"]})
         await self.step_replace_the_token()
 

@@ -11,6 +11,7 @@ quietly npm install --ignore-scripts --no-audit --no-fund openapi-typescript@7.1
 
 start_node node
 export KTH_URL=http://${node_http[node]} KTH_TOKEN
+quietly "$kathikon" user set anonymous cluster
 KTH_TOKEN=$("$kathikon" user set app cluster) || fail 'cannot create the user'
 quietly curl -fsS --noproxy '*' -O "$KTH_URL/openapi.yaml"
 

@@ -119,6 +119,7 @@ class RailsKeysTest < Minitest::Test
 
   def test_a_user_who_may_not_read_the_skipped_members_gets_one_warning
     token = "kth_#{"7" * 64}"
+    client.request("PUT", "/v1/users/anonymous", { rights: ["cluster"] })
     client.request("PUT", "/v1/users/filler", { rights: ["enqueue:default"] })
     client.request("POST", "/v1/users/filler/tokens", { hash: Digest::SHA256.hexdigest(Digest::SHA256.hexdigest("#{token}6b617468696b6f6e")) })
     limited = Kathikon::Client.new(ENV.fetch("KATHIKON_URL"), token: token)

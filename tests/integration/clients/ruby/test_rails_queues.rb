@@ -48,6 +48,7 @@ class RailsQueuesTest < Minitest::Test
 
   def start_worker_as(*rights, flags: [])
     token = "kth_#{"7" * 64}"
+    client.request("PUT", "/v1/users/anonymous", { rights: ["cluster"] })
     client.request("PUT", "/v1/users/shop", { rights: rights })
     hash = Digest::SHA256.hexdigest(Digest::SHA256.hexdigest("#{token}6b617468696b6f6e")) # as openapi.yaml describes
     client.request("POST", "/v1/users/shop/tokens", { hash: hash })

@@ -27,10 +27,11 @@ def good(answer):
 
 
 class People:
-    """Makes users, as the first of them."""
+    """Creates users as an administrator. Anonymous clients keep full access until close()."""
 
     def __init__(self, name="admin"):
         self.admin = None
+        self.open()
         self.admin = self.make(name, "cluster")
 
     def make(self, name, *rights):

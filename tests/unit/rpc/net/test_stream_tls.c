@@ -269,10 +269,10 @@ TEST_ALONE(a_client_session_uses_the_current_files_or_says_why_not)
     in_folder("mkdir client && cp ca.crt node-1.crt node-1.key client");
     struct tls *tls = load("/client", "node-1");
     in_folder("rm client/node-1.*");
-    tls_session_free(tls_client_session_new(tls, &stale));
+    tls_session_free(tls_client_session_new(tls, "localhost", &stale));
     assert_non_null(strstr(stale.text, "client/node-1.crt"));
     in_folder("cp node-2.crt client/node-1.crt && cp node-2.key client/node-1.key");
-    tls_session_free(tls_client_session_new(tls, &stale));
+    tls_session_free(tls_client_session_new(tls, "localhost", &stale));
     assert_int_equal(stale.status, KTH_OK);
     assert_true(tls_has_name(tls, "node-2.kathikon"));
     tls_free(tls);
