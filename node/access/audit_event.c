@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "node/access/scoped_ids.h"
-#include "rpc/json/user_json.h"
 #include "raft_fsm/command/queries/backup_offsets.h"
+#include "rpc/json/user_json.h"
 
 /* An audit event that is being formatted as text or JSON. */
 struct line {

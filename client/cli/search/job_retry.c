@@ -51,7 +51,8 @@ int job_retry_add(struct cli *cli, const struct kth_id *id, struct retry_graph *
 }
 
 /* Retries the job of @node, or prints why the job is left. Returns the exit code. */
-static int retry_unless_blocked(struct cli *cli, const struct retry_node *node, uint8_t flags, bool is_down)
+static int retry_unless_blocked(struct cli *cli, const struct retry_node *node, uint8_t flags,
+                                bool is_down)
 {
     char text[KTH_ID_TEXT_SIZE];
     kth_id_format(&node->id, text);

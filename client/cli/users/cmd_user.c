@@ -21,9 +21,9 @@
 #include "rpc/client/os.h"
 #include "rpc/client/values/cursor.h"
 #include "rpc/client/values/token.h"
+#include "rpc/client/values/token_hash.h"
 #include "rpc/client/values/user_rights.h"
 #include "rpc/net/secret.h"
-#include "rpc/client/values/token_hash.h"
 
 #define EXPIRES_MS_MIN 1000u
 #define EXPIRES_MS_MAX (3650ull * 24 * 60 * 60 * 1000)

@@ -8,8 +8,8 @@ struct backup_target {
     kth_backup_sink *sink;
     void *context;
     bool is_pending; /* The download counts as a backup only after backup_confirm(). */
-    uint64_t bytes; /* Set to the size of the backup before the first call of the sink. */
-    uint64_t index; /* Set on success to the log index that the backup reflects. */
+    uint64_t bytes;  /* Set to the size of the backup before the first call of the sink. */
+    uint64_t index;  /* Set on success to the log index that the backup reflects. */
     /* Set with KTH_ERR_CORRUPT if the sink has received a whole backup in which the args of some jobs
      * are damaged. */
     bool is_restorable;
