@@ -85,7 +85,8 @@ echo invalid >invalid.jsonl
 ! "${merge[@]}" invalid.jsonl --retry-held 2>error || fail '--retry-held accepts an invalid dump'
 expect_text error 'no job was retried'
 quietly "${merge[@]}" --retry-held
-expect_ids said 25 27 24
+sort -o said said
+expect_ids said 24 25 27
 for number in 21 22 23; do expect_text said "job $(id $number) stays cancelled"; done
 quietly "${merge[@]}" --retry-held
 ! contains said available || fail "a job was retried twice: $(cat said)"

@@ -86,4 +86,5 @@ expect_text "$scratch/out" "user 'mailer' does not work"
 "$kathikon" --token-file "$scratch/users/mailer" whoami >"$scratch/out" 2>&1 && fail 'the setup job has revived a revoked token'
 quietly "$kathikon" --token-file "$scratch/users/shop" whoami
 setup_job 'missing enqueue:mail' && fail 'the setup job ignores other errors too'
+stop_node node
 passed "the chart's setup job reports a revoked token, and continues"

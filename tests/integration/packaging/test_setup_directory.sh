@@ -10,7 +10,7 @@ ln -s "$kathikond" ../bin
 # The hosts of this test do not exist, so this CLI connects to none. Its cluster responds if the file "running" exists.
 cat >../bin/kathikon <<SH
 #!/bin/sh
-[ "\$1" != token ] || exec "$kathikon" token
+[ "\$1" != token ] || exec "$kathikon" "\$@"
 test -e "$scratch/running"
 SH
 chmod +x ../bin/kathikon
