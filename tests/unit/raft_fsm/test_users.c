@@ -142,7 +142,7 @@ TEST(a_user_is_made_changed_and_left_as_it_is)
     assert_int_equal(delete_user(fx, "ci", 0), KTH_ERR_NOT_FOUND);
 }
 
-TEST(anonymous_may_do_everything_until_somebody_sets_it)
+TEST(anonymous_may_do_everything_until_there_is_a_user)
 {
     struct fixture *fx = *state;
     struct fsm_user user;
@@ -286,7 +286,7 @@ TEST(a_page_has_them_by_name_and_anonymous_without_a_record)
         assert_int_equal(read_u16(&body), 1);
         assert_true(user_row_next(&body, &row));
         assert_true(slice_equal(row.name, slice_text(names[i])));
-        assert_int_equal(row.right_count, 1);
+        assert_int_equal(row.right_count, i == 0 ? 0 : 1);
         assert_int_equal(row.token_count, i == 0 ? 0 : 3 - i);
         fx_keep_cursor(&body, &cursor);
         assert_int_equal(cursor.size > 0, i < 2);
