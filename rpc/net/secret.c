@@ -73,6 +73,31 @@ bool secret_hash(struct slice token, uint8_t hash_out[SECRET_HASH_BYTES])
     return hashed;
 }
 
+bool secret_hash_format(struct slice token, char text_out[SECRET_HASH_TEXT_SIZE])
+{
+    uint8_t hash[SECRET_HASH_BYTES];
+    if (!secret_hash(token, hash)) return false;
+    memcpy(text_out, SECRET_HASH_PREFIX, sizeof(SECRET_HASH_PREFIX));
+    hash_hex(hash, sizeof(hash), text_out + strlen(SECRET_HASH_PREFIX));
+    text_out[SECRET_HASH_TEXT_SIZE - 1] = '\0';
+    return true;
+}
+
+static unsigned digit_value(uint8_t digit)
+{
+    return digit <= '9' ? digit - (unsigned)'0' : digit - (unsigned)'a' + 10;
+}
+
+bool secret_hash_parse(struct slice text, uint8_t hash_out[SECRET_HASH_BYTES])
+{
+    if (!secret_is(SECRET_HASH_PREFIX, text)) return false;
+    const uint8_t *digits = text.data + strlen(SECRET_HASH_PREFIX);
+    for (size_t i = 0; i < SECRET_HASH_BYTES; i++) {
+        hash_out[i] = (uint8_t)(digit_value(digits[2 * i]) << 4 | digit_value(digits[2 * i + 1]));
+    }
+    return true;
+}
+
 /* ---- Access keys ---- */
 
 #define TOKEN_BYTES       (SECRET_DIGITS / 2)

@@ -37,6 +37,16 @@ bool secret_is(const char *prefix, struct slice token);
  * well-formed user token. */
 bool secret_hash(struct slice token, uint8_t hash_out[SECRET_HASH_BYTES]);
 
+/* The text form of that hash, which the `first_admin` file can hold instead of the token. */
+#define SECRET_HASH_PREFIX    "kthh_"
+#define SECRET_HASH_TEXT_SIZE 70u /* Includes the NUL. */
+
+/* Writes the hash of @token as a string. Returns false if @token is not a user's access token. */
+bool secret_hash_format(struct slice token, char text_out[SECRET_HASH_TEXT_SIZE]);
+
+/* Decodes a string from secret_hash_format(). Returns false if @text is anything else. */
+bool secret_hash_parse(struct slice text, uint8_t hash_out[SECRET_HASH_BYTES]);
+
 /* An SQS signature can be checked only with the token itself, which the cluster does not store. The
  * access key of a token therefore carries the token, masked with the token's stored hash H:
  *

@@ -21,7 +21,6 @@
 #include "rpc/client/os.h"
 #include "rpc/client/values/cursor.h"
 #include "rpc/client/values/token.h"
-#include "rpc/client/values/token_hash.h"
 #include "rpc/client/values/user_rights.h"
 #include "rpc/net/secret.h"
 
@@ -395,10 +394,10 @@ static int print_derived(const struct cli *cli, bool is_hash)
     struct token token = {0};
     struct error err;
     char text[SECRET_ACCESS_KEY_SIZE];
-    _Static_assert(sizeof(text) >= TOKEN_HASH_SIZE, "the hash must fit too");
+    _Static_assert(sizeof(text) >= SECRET_HASH_TEXT_SIZE, "the hash must fit too");
     bool is_read =
         credential_init(&credential, &err) == KTH_OK && credential_get(&credential, &token, &err);
-    bool has_text = is_read && (is_hash ? token_hash_format(token_slice(&token), text)
+    bool has_text = is_read && (is_hash ? secret_hash_format(token_slice(&token), text)
                                         : secret_access_key(token_slice(&token), text));
     credential_release(&credential);
     token_wipe(&token);
