@@ -110,7 +110,7 @@ def commands() -> Rows:
         cells = []
         names: list[tuple[str, str]] = re.findall(r"X\(([a-z]+)_?(\w*)\)", lines)
         for first, family in itertools.groupby(names, key=lambda words: words[0]):
-            seconds = [f"`{second}`" for _, second in family if second]
+            seconds = [f"`{second.replace('_', '-')}`" for _, second in family if second]
             cells.append(f"`{first}` ({', '.join(seconds)})" if seconds else f"`{first}`")
         yield topic.capitalize(), ", ".join(cells)
 

@@ -31,7 +31,7 @@ expect_listed jobs.md < <({ "$kathikon" enqueue --help && "$kathikon" queues set
   sed -n '/^flags:/,/^$/s/^  \(--[a-z-]*\).*/\1/p' | grep -vxE -- '--(args-file|spool|jsonl)')
 # The page writes `cron list` and `cron show` as `cron` (`list`, `show`).
 # shellcheck disable=SC2016 # The backticks are Markdown.
-diff <("$kathikon" --help | sed -n '1,/^global flags:/s/^  \([a-z]\+\( [a-z]\+\)\?\)  .*/\1/p') \
+diff <("$kathikon" --help | sed -n '1,/^global flags:/s/^  \([a-z]\+\( [a-z-]\+\)\?\)  .*/\1/p') \
   <(sed -n '/<!-- commands/,/<!-- end/p' docs/reference/cli.md | grep -oP '`\w+`( \(.*?\))?' | tr -d '`(),' |
     awk 'NF == 1; { for (i = 2; i <= NF; i++) print $1, $i }') || fail 'docs/reference/cli.md does not list the commands of kathikon --help'
 passed 'the pages list every setting, error code, job option and command'
