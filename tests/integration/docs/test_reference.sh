@@ -63,6 +63,8 @@ diff <(tests/releases/build --list) <(awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print 
 passed 'the installation page lists the commit of every release'
 
 curl -sf --json '{"worker":"copied"}' "$http/v1/jobs" >/dev/null || fail 'cannot enqueue a job'
+# The examples send no administrator's token.
+quietly curl -f --json '{"rights":["cluster"]}' -X PUT "$http/v1/users/anonymous"
 blocks docs/reference/http.md "$scratch"
 sed -i "s/localhost:7680/$http/" "$scratch/run.sh"
 timeout $((60 * factor)) bash -e -o pipefail "$scratch/run.sh" >"$scratch/out" 2>"$scratch/err" || fail "an example failed: $(cat "$scratch/err")"
