@@ -19,6 +19,7 @@ passed 'dummy credentials on an open node'
 # shellcheck source=/dev/null
 . ./run.sh >printed
 expect_text printed hello
+KATHIKON_TOKEN=$(<admin.token) && export KATHIKON_TOKEN
 passed 'the example with an access key'
 
 # receive [BODY]: sends the message, and prints the id of a received message, which stays hidden for an hour.
