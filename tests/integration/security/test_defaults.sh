@@ -94,25 +94,25 @@ passed 'a session keeps its jobs when its user loses the permission for all queu
 gone=$(cluster_leader "$nodes_c")
 peer=$("$kathikon" --json cluster status | jq -r ".members[] | select(.id == $gone).peer_address")
 cluster=$("$kathikon" --json cluster status | jq -er .cluster) || fail 'no cluster id'
-serves_app() { [ "$(http $gone "$app" "v1/jobs/$job?stale=true")" = 200 ]; }
+serves_app() { [ "$(http "$gone" "$app" "v1/jobs/$job?stale=true")" = 200 ]; }
 serves_only_its_administrator() {
   rejects 4 'was removed from the cluster' --nodes "${node_address[c/$gone]}" --timeout $((500 * factor))ms stats --stale
-  [ "$(http $gone "$app" "v1/jobs/$job?stale=true&timeout_ms=$((500 * factor))")" = 503 ] || fail "$(cat body)"
-  [ "$(http $gone '' healthz)" = 200 ] || fail "the probe fails: $(cat body)"
+  [ "$(http "$gone" "$app" "v1/jobs/$job?stale=true&timeout_ms=$((500 * factor))")" = 503 ] || fail "$(cat body)"
+  [ "$(http "$gone" '' healthz)" = 200 ] || fail "the probe fails: $(cat body)"
   "$kathikon" --nodes "${node_address[c/$gone]}" --json cluster status >out 2>&1
   expect_text out "$cluster"
   within 30 "$kathikon" --token-file "c/$gone/pass" --nodes "${node_address[c/$gone]}" stats --stale >out 2>&1 || fail "$(cat out)"
 }
 within 30 serves_app || fail "a member does not serve: $(cat body)"
 quietly "$kathikon" --nodes "${node_address[c/$gone]}" cluster snapshot # After a restart, the node loads its users and jobs without a leader.
-quietly "$kathikon" --yes cluster remove $gone
+quietly "$kathikon" --yes cluster remove "$gone"
 within 30 test -e "c/$gone/removed" || fail "node $gone does not record its removal: $(tail -n 3 "c/$gone.log")"
 serves_only_its_administrator
 for node in 1 2 3; do stop_node "c/$node"; done
 start_node "c/$gone"
 serves_only_its_administrator
-for node in 1 2 3; do [ $node = $gone ] || start_node "c/$node"; done
-quietly "$kathikon" cluster add $gone "$peer"
+for node in 1 2 3; do [ $node = "$gone" ] || start_node "c/$node"; done
+quietly "$kathikon" cluster add "$gone" "$peer"
 within 30 serves_app || fail "a node that was added again does not serve: $(cat body)"
 within 30 test ! -e "c/$gone/removed" || fail 'a node that was added again still counts as removed'
 passed 'a removed node serves only its local administrator, even after a restart without its peers, until it is added again'
