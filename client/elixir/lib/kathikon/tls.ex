@@ -25,7 +25,10 @@ defmodule Kathikon.TLS do
          false <- Enum.any?(names, &names_node?/1) or names_host?(der, host) do
       :ssl.close(socket)
       listed = if names == [], do: "no host", else: Enum.map_join(names, ", ", &show_name/1)
-      {:error, {:tls_alert, {:bad_certificate, "the server's certificate is for #{listed}, but must name #{host} or node-N.kathikon"}}}
+
+      {:error,
+       {:tls_alert,
+        {:bad_certificate, "the server's certificate is for #{listed}, but must name #{host} or node-N.kathikon"}}}
     else
       true -> {:ok, socket}
       error -> tap(error, fn _ -> :ssl.close(socket) end)
@@ -35,7 +38,11 @@ defmodule Kathikon.TLS do
   defp alternative_names(der) do
     {:OTPCertificate, fields, _, _} = :public_key.pkix_decode_cert(der, :otp)
     extensions = List.wrap(elem(fields, tuple_size(fields) - 1))
-    for {:Extension, {2, 5, 29, 17}, _, names} <- extensions, {kind, _} = name <- names, kind in [:dNSName, :iPAddress], do: name
+
+    for {:Extension, {2, 5, 29, 17}, _, names} <- extensions,
+        {kind, _} = name <- names,
+        kind in [:dNSName, :iPAddress],
+        do: name
   end
 
   defp names_node?({kind, name}), do: kind == :dNSName and to_string(name) =~ ~r/\Anode-[0-9]+\.kathikon\z/i
