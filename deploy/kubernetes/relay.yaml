@@ -1,5 +1,6 @@
 # Two outbox relays, which take turns creating jobs from committed PostgreSQL rows (docs/guides/outbox.md). The secret
 # holds the variables for libpq: kubectl create secret generic kathikon-relay --from-literal=PGPASSWORD=...
+# The relays connect to the Helm chart's cluster as the user `relay`, which you must add to the chart's values.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -11,8 +12,7 @@ spec:
     matchLabels: {app: kathikon-relay}
   template:
     metadata:
-      # The network policy admits pods with the kathikon-client label.
-      labels: {app: kathikon-relay, kathikon-client: "yes"}
+      labels: {app: kathikon-relay}
     spec:
       terminationGracePeriodSeconds: 20
       securityContext:
@@ -37,6 +37,10 @@ spec:
           env:
             - name: KATHIKON_NODES
               value: kathikon-0.kathikon:7600,kathikon-1.kathikon:7600,kathikon-2.kathikon:7600
+            - {name: KATHIKON_TLS_CA, value: /etc/kathikon/client/ca.crt}
+            - {name: KATHIKON_TOKEN_FILE, value: /etc/kathikon/client/token}
+          volumeMounts:
+            - {name: kathikon, mountPath: /etc/kathikon/client}
           resources:
             requests: {cpu: 20m, memory: 16Mi}
             limits: {memory: 128Mi}
@@ -44,3 +48,10 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+      volumes:
+        - name: kathikon
+          projected:
+            sources:
+              # Mount only ca.crt, because this secret also contains the nodes' private key.
+              - secret: {name: kathikon-tls, items: [{key: ca.crt, path: ca.crt}]}
+              - secret: {name: kathikon-user-relay, items: [{key: token, path: token}]}

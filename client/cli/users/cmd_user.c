@@ -12,7 +12,6 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/token_file.h"
-#include "client/cli/users/permissions.h"
 #include "client/cli/users/revocation_check.h"
 #include "client/cli/users/token_output.h"
 #include "client/cli/users/user_pages.h"
@@ -144,8 +143,8 @@ static void warn_of_kept_expiry(const char *name)
                 name);
 }
 
-static int change(struct cli *cli, const char *name, const char *rights,
-                  const struct given_token *token)
+static int send_change(struct cli *cli, const char *name, const char *rights,
+                       const struct given_token *token)
 {
     static const char *const words[] = {"as it was", "created", "changed"};
     struct kth_user_change wanted;
@@ -174,6 +173,22 @@ static int change(struct cli *cli, const char *name, const char *rights,
     /* The anonymous user always exists, even before it has a stored record. */
     bool first = outcome == KTH_USER_CREATED && strcmp(name, USERS_ANONYMOUS) == 0;
     return report(cli, name, words[first ? KTH_USER_CHANGED : outcome], token);
+}
+
+/* Changes the user, and waits until the other nodes have applied the change, so that a new access
+ * token works on each of them. Returns the exit code. */
+static int change(struct cli *cli, const char *name, const char *rights,
+                  const struct given_token *token)
+{
+    struct kth_member_list *members = NULL;
+    /* The members come first, because the first user ends the access of an anonymous caller. */
+    enum kth_status status = kth_cluster(cli->client, &members);
+    if (status != KTH_OK) return cli_failed(cli, cli->command->name, status);
+    int code = send_change(cli, name, rights, token);
+    (void)fflush(stdout); /* An interrupted wait must not lose the access token. */
+    if (code == CLI_OK) user_change_wait(cli, members);
+    kth_member_list_free(members);
+    return code;
 }
 
 /* --- user set --- */
@@ -242,9 +257,6 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     const struct kth_user *user = users_find(&found, name);
     bool there = user != NULL;
     bool keeps_expiry = has_other_expiry(user, token);
-    bool ends_leases = there && permissions_change_ends_leases(user->rights, rights);
-    const struct kth_user *anonymous_user = users_find(&found, USERS_ANONYMOUS);
-    bool open = anonymous_user != NULL && user_has_full_access(anonymous_user);
     users_free(&found);
     if (there && cli_given(cli, "expires") && token->text[0] == '\0') {
         return cli_usage(cli,
@@ -256,15 +268,6 @@ static int set_user(struct cli *cli, const char *rights, struct given_token *tok
     if (wanted && token->text[0] == '\0' && !token_generate(token)) return CLI_REFUSED;
     code = change(cli, name, rights, token);
     if (code == CLI_OK && keeps_expiry) warn_of_kept_expiry(name);
-    if (code == CLI_OK && ends_leases) {
-        cli_message("warning: user '%s' has lost a permission for all queues, so any jobs that its "
-                    "workers are running lose their leases; check for retried or discarded jobs",
-                    name);
-    }
-    if (code == CLI_OK && open && !anonymous) {
-        cli_message("clients without an access token still have full access; to restrict them, run "
-                    "kathikon user set anonymous none");
-    }
     return code;
 }
 
@@ -290,7 +293,7 @@ const struct cli_command command_user_set = {
     "with that prefix. `monitor` shows statistics, but no jobs. `operate` can view, retry and\n"
     "cancel jobs, but hides their contents. `cluster` allows everything, and `none` nothing.\n\n"
     "A new user's access token is printed once. Clients read it from KATHIKON_TOKEN, or from the\n"
-    "file in KATHIKON_TOKEN_FILE.\n",
+    "file in KATHIKON_TOKEN_FILE. The first user ends anonymous access, so give it `cluster`.\n",
     set_flags, set_run};
 
 /* --- user token --- */
@@ -384,39 +387,43 @@ const struct cli_command command_user_delete = {
 
 /* --- token --- */
 
-/* Prints the SQS access key of the access token that this process would send. */
-static int print_access_key(const struct cli *cli)
+/* Prints the SQS access key or the hash of the access token that this process would send. */
+static int print_derived(const struct cli *cli, bool is_hash)
 {
     struct credential credential;
     struct token token = {0};
     struct error err;
-    char key[SECRET_ACCESS_KEY_SIZE];
+    char text[SECRET_ACCESS_KEY_SIZE];
+    _Static_assert(sizeof(text) >= SECRET_HASH_TEXT_SIZE, "the hash must fit too");
     bool is_read =
         credential_init(&credential, &err) == KTH_OK && credential_get(&credential, &token, &err);
-    bool has_key = is_read && secret_access_key(token_slice(&token), key);
+    bool has_text = is_read && (is_hash ? secret_hash_format(token_slice(&token), text)
+                                        : secret_access_key(token_slice(&token), text));
     credential_release(&credential);
     token_wipe(&token);
     if (!is_read) return cli_usage(cli, "%s", err.text);
-    if (!has_key) {
+    if (!has_text) {
         return cli_usage(
-            cli,
-            "--access-key needs a user's access token (kth_...) in KATHIKON_TOKEN or --token-file");
+            cli, "--%s needs a user's access token (kth_...) in KATHIKON_TOKEN or --token-file",
+            is_hash ? "hash" : "access-key");
     }
-    if (!cli->json) return puts(key) >= 0 ? CLI_OK : CLI_REFUSED;
+    if (!cli->json) return puts(text) >= 0 ? CLI_OK : CLI_REFUSED;
     output_open();
-    output_text("access_key", key);
+    output_text(is_hash ? "hash" : "access_key", text);
     return output_close() ? CLI_OK : CLI_REFUSED;
 }
 
 static const struct cli_flag token_flags[] = {
     {"access-key", .help = "print the SQS access key of your current access token instead"},
+    {"hash", .help = "print the hash of your current access token instead, for first_admin"},
     CLI_FLAGS_END};
 
 static int token_run(struct cli *cli)
 {
     struct given_token token;
-    if (!cli_read(cli)) return CLI_USAGE;
-    if (cli_given(cli, "access-key")) return print_access_key(cli);
+    if (!cli_read(cli) || !cli_excludes(cli, "access-key", "hash")) return CLI_USAGE;
+    if (cli_given(cli, "access-key")) return print_derived(cli, false);
+    if (cli_given(cli, "hash")) return print_derived(cli, true);
     if (!token_generate(&token)) return CLI_REFUSED;
     int code = CLI_OK;
     token_file_restrict_stdout();

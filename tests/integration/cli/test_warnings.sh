@@ -30,6 +30,7 @@ unless_hung "$kathikon" work --queue dead --exec true --max-jobs 1 2>/dev/null
 warns '' dead retry --queue dead
 passed 'dead retry names a unique job that it has skipped'
 
+quietly "$kathikon" user set anonymous cluster
 token=$("$kathikon" user set producer enqueue:default 2>err) || fail "$(cat err)"
 printf '{"worker":"%s"}\n' a >short
 printf '{"worker":"%s"}\n' a b c >long

@@ -31,7 +31,7 @@ expect_listed jobs.md < <({ "$kathikon" enqueue --help && "$kathikon" queues set
   sed -n '/^flags:/,/^$/s/^  \(--[a-z-]*\).*/\1/p' | grep -vxE -- '--(args-file|spool|jsonl)')
 # The page writes `cron list` and `cron show` as `cron` (`list`, `show`).
 # shellcheck disable=SC2016 # The backticks are Markdown.
-diff <("$kathikon" --help | sed -n '1,/^global flags:/s/^  \([a-z]\+\( [a-z]\+\)\?\)  .*/\1/p') \
+diff <("$kathikon" --help | sed -n '1,/^global flags:/s/^  \([a-z]\+\( [a-z-]\+\)\?\)  .*/\1/p') \
   <(sed -n '/<!-- commands/,/<!-- end/p' docs/reference/cli.md | grep -oP '`\w+`( \(.*?\))?' | tr -d '`(),' |
     awk 'NF == 1; { for (i = 2; i <= NF; i++) print $1, $i }') || fail 'docs/reference/cli.md does not list the commands of kathikon --help'
 passed 'the pages list every setting, error code, job option and command'
@@ -63,6 +63,8 @@ diff <(tests/releases/build --list) <(awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print 
 passed 'the installation page lists the commit of every release'
 
 curl -sf --json '{"worker":"copied"}' "$http/v1/jobs" >/dev/null || fail 'cannot enqueue a job'
+# The examples send no administrator's token.
+quietly curl -f --json '{"rights":["cluster"]}' -X PUT "$http/v1/users/anonymous"
 blocks docs/reference/http.md "$scratch"
 sed -i "s/localhost:7680/$http/" "$scratch/run.sh"
 timeout $((60 * factor)) bash -e -o pipefail "$scratch/run.sh" >"$scratch/out" 2>"$scratch/err" || fail "an example failed: $(cat "$scratch/err")"

@@ -15,11 +15,11 @@ blocks "$page" .
 [ "$(unless_hung python3 hello.py)" = hello ] || fail 'the first example does not work with dummy credentials'
 passed 'dummy credentials on an open node'
 
-KATHIKON_TOKEN=$(kathikon user set admin cluster) && export KATHIKON_TOKEN && kathikon user set anonymous none || exit 1
 # The example exports the credentials that all clients below use.
 # shellcheck source=/dev/null
 . ./run.sh >printed
 expect_text printed hello
+KATHIKON_TOKEN=$(<admin.token) && export KATHIKON_TOKEN
 passed 'the example with an access key'
 
 # receive [BODY]: sends the message, and prints the id of a received message, which stays hidden for an hour.

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "raft_fsm/snapshot/user_record.h"
-#include "raft_fsm/state/state.h"
+#include "raft_fsm/state/transition_user.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 
@@ -142,7 +142,7 @@ TEST(a_user_is_made_changed_and_left_as_it_is)
     assert_int_equal(delete_user(fx, "ci", 0), KTH_ERR_NOT_FOUND);
 }
 
-TEST(anonymous_may_do_everything_until_somebody_sets_it)
+TEST(anonymous_may_do_everything_until_there_is_a_user)
 {
     struct fixture *fx = *state;
     struct fsm_user user;
@@ -156,6 +156,27 @@ TEST(anonymous_may_do_everything_until_somebody_sets_it)
     assert_int_equal(user.right_count, 0);
     assert_int_equal(set_user(fx, token_of("anonymous", 1, 0), 0), KTH_ERR_INVALID);
     assert_int_equal(delete_user(fx, "anonymous", 0), KTH_ERR_INVALID);
+}
+
+TEST(a_full_list_of_revoked_tokens_drops_the_oldest)
+{
+    struct fixture *fx = *state;
+    uint8_t hash[KTH_TOKEN_HASH_BYTES];
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_REVOKED_TOKENS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    for (uint32_t n = 1; n <= KTH_REVOKED_TOKENS_MAX; n++) {
+        hash_of(n, hash);
+        transition_token_revoke(fx->fsm, hash);
+    }
+    const uint32_t newest = KTH_REVOKED_TOKENS_MAX + 1;
+    assert_int_equal(set_user(fx, rights_of("ci", MAIL), USER_CREATED), KTH_OK);
+    assert_int_equal(set_user(fx, token_of("ci", 1, 0), 0), KTH_ERR_CONFLICT);
+    assert_int_equal(set_user(fx, token_of("ci", newest, 0), USER_CHANGED), KTH_OK);
+    assert_int_equal(delete_user(fx, "ci", newest), KTH_OK);
+    fx_reload(fx);
+    assert_int_equal(set_user(fx, token_of("ci", newest, 0), 0), KTH_ERR_CONFLICT);
+    assert_int_equal(set_user(fx, token_of("ci", 2, 0), 0), KTH_ERR_CONFLICT);
+    assert_int_equal(set_user(fx, token_of("ci", 1, 0), USER_CHANGED), KTH_OK);
 }
 
 TEST(a_token_has_one_owner_and_is_added_once)
@@ -265,7 +286,7 @@ TEST(a_page_has_them_by_name_and_anonymous_without_a_record)
         assert_int_equal(read_u16(&body), 1);
         assert_true(user_row_next(&body, &row));
         assert_true(slice_equal(row.name, slice_text(names[i])));
-        assert_int_equal(row.right_count, 1);
+        assert_int_equal(row.right_count, i == 0 ? 0 : 1);
         assert_int_equal(row.token_count, i == 0 ? 0 : 3 - i);
         fx_keep_cursor(&body, &cursor);
         assert_int_equal(cursor.size > 0, i < 2);
