@@ -1,13 +1,16 @@
 // A worker's handlers, by task name and queue.
 
-/** @typedef {{handler: Function | URL, queue: string, client: object, hasServed: boolean}} Entry */
+/** @typedef {{handler: Function | URL, place: string, queue: string, client: object, hasServed: boolean}} Entry */
 
 const sourceOf = (/** @type {Entry} */ {handler}) => (handler instanceof URL ? handler.href : `${handler.name} ${handler}`);
 
-// A module that is imported twice registers a copy of its function for the same queue. For another queue, the same source
-// text is more likely a closure with other values.
+/** Returns the file name, line and column of the call of the function that created `error`. A reload can add a query to the name. */
+export const callerOf = (/** @type {Error} */ error) => (String(error.stack).split("\n")[2] || "").replace(/\?.*(?=:\d+:\d+)|\)$/g, "").replace(/.*[/\\]/, "");
+
+// A module that is imported twice registers a copy of its function at the same place, for the same queue. Otherwise, the same
+// source text is more likely a closure with other values.
 const isSame = (/** @type {Entry} */ one, /** @type {Entry} */ other) =>
-  one.handler === other.handler || (sourceOf(one) === sourceOf(other) && (one.queue === other.queue || one.handler instanceof URL));
+  one.handler === other.handler || (sourceOf(one) === sourceOf(other) && (one.handler instanceof URL || (one.place === other.place && one.queue === other.queue)));
 
 export class Handlers {
   constructor() {
@@ -31,10 +34,14 @@ export class Handlers {
     return entries.find((one) => one.queue === queue) || entries[0];
   }
 
+  checkConflict() {
+    if (this.conflict !== null) throw new TypeError(`the task ${this.conflict} has two different handlers; give the two tasks different names`);
+  }
+
   /** Returns all entries for a worker that starts, or throws if the worker cannot serve them. */
   serve() {
     if (this.byName.size === 0) throw new Error("no handlers are registered; call handle() first");
-    if (this.conflict !== null) throw new TypeError(`the task ${this.conflict} has two different handlers; give the two tasks different names`);
+    this.checkConflict();
     return [...this.byName.values()].flat().map((entry) => Object.assign(entry, {hasServed: true}));
   }
 }

@@ -1,6 +1,7 @@
 // Tests several registrations of one task, against a real node.
 import assert from "node:assert/strict";
 import {after, before, test} from "node:test";
+import {runInNewContext} from "node:vm";
 import {defineJob} from "kathikon";
 import {node} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
@@ -18,6 +19,19 @@ test("a worker with two different handlers for a task does not start", async () 
   for (const [one, other, task] of [[() => 1, () => 2, email], [returning(1), returning(2), sms], [new URL("file:///a.js"), new URL("file:///b.js"), email]]) {
     await assert.rejects(new Worker().handle(email, one).handle(task, other).run(), /task send has two different handlers/);
   }
+});
+
+test("start() throws for two wrapped handlers, but not for a module that is imported under two URLs", async (t) => {
+  const wrapped = new Worker().handle(email, returning(1)).handle(email, returning(2));
+  t.after(() => wrapped.stop());
+  assert.throws(() => wrapped.start(), /task send has two different handlers/);
+  const worker = new Worker({log: () => undefined});
+  t.after(() => worker.end());
+  for (const filename of ["file:///app/send.js", "file:///app/send.js?t=1/2", "/copy/send.js"]) {
+    runInNewContext("worker.handle(email, () => 7)", {worker, email}, {filename});
+  }
+  worker.start();
+  assert.equal(await resultOf(email), 7);
 });
 
 test("a module that is imported twice serves both of its queues with their options, and can be reloaded", async (t) => {

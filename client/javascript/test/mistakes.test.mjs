@@ -25,6 +25,9 @@ test("the habits of other queues get advice", () => {
   assert.throws(() => defineJob("a", {timeout: 5}), /pass timeLimitMs to worker.handle/);
   for (const name of ["rate", "rateLimit"]) assert.throws(() => defineJob("a", {[name]: 5}), /a rate limit is a queue setting/);
   assert.throws(() => defineJob("a", {qeue: 5}), /unknown option "qeue"; did you mean "queue"\? Valid job options/);
+  assert.throws(() => defineJob("a", {timeLimitMs: 5}), /pass timeLimitMs to worker.handle/);
+  assert.throws(() => new Worker().handle("a", () => 1, {maxAttempts: 5}), /"maxAttempts". Valid handler options/);
+  assert.throws(() => new Worker({onError: String}), /"onError". Valid worker options/);
   assert.match(inspect(findProblem({id: "order-7", args: {}})), /use the option key/);
 });
 
