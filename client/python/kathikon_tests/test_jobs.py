@@ -90,14 +90,15 @@ class JobTest(unittest.TestCase):
         with mock.patch("kathikon.worker.Engine"), kathikon.Worker():
             pass
 
-    def test_a_factory_can_run_again_but_cannot_give_each_queue_its_own_handler(self):
+    def test_a_factory_can_run_again_but_cannot_displace_a_different_closure(self):
         def define(queue, application):
             return kathikon.task("send", queue=queue)(lambda: application)
 
-        self.assertEqual([define("email", number)() for number in (1, 2)], [1, 2])
+        self.assertEqual([define("email", number)() for number in (1, 1)], [1, 1])
         for number in 3, 4:  # as in a test suite that gives each test a queue and a worker
             self.start_worker()
             self.assertEqual(define(f"test{number}", number)._queues, [f"test{number}"])
+        self.start_worker()
         self.assertEqual([define("sms", number)() for number in (5, 6)], [5, 6])
         self.assertRaisesRegex(ValueError, "two different handlers", self.start_worker)
 
@@ -174,6 +175,9 @@ class JobTest(unittest.TestCase):
             (lambda: kathikon.task("other", lease="1m"), "^lease: expected seconds"),
             (lambda: kathikon.task("other", discard_on=["KeyError"]), "^discard_on takes a tuple of exception classes, .* not .'KeyError'"),
             (lambda: kathikon.Worker(on_error=7), "^on_error must be"),
+            (lambda: kathikon.task("other", discard_on="KeyError"), "not 'KeyError'$"),
+            (lambda: client.find(uniqe="a"), "^unknown option 'uniqe'; did you mean 'unique'"),
+            (lambda: client.pause_queue("a", reson="b"), "^unknown option 'reson'; did you mean 'reason'"),
             (lambda: kathikon.Client(timeuot=1), "^unknown option 'timeuot'; did you mean 'timeout'"),
             (lambda: client.schedule("a", "@daily", job, zon="UTC"), "did you mean 'zone'"),
             (lambda: client.declare(queues={"a": {"max_attempt": 1}}), "did you mean 'max_attempts'"),
