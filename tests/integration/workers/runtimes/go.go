@@ -472,6 +472,13 @@ func main() {
 		}
 		return nil, nil
 	})
+	handle("save-limited", func(ctx context.Context, _ none) (any, error) {
+		<-ctx.Done()
+		if errors.Is(kathikon.Current(ctx).SaveCheckpoint(map[string]int{"cursor": 1}), context.Canceled) {
+			fmt.Println("the save stopped the handler")
+		}
+		return nil, nil
+	}, kathikon.Manner{TimeLimit: time.Second})
 	handle("late-limited", func(ctx context.Context, _ none) (any, error) {
 		<-ctx.Done()
 		return nil, nil
