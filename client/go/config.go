@@ -49,7 +49,16 @@ func (r *settingReader) clean(name, text string) string {
 	return value
 }
 
-func (r *settingReader) variable(name string) string { return r.clean(name, os.Getenv(name)) }
+// variable returns a variable's setting. It rejects a trailing comment, which systemd and Docker keep in the value.
+func (r *settingReader) variable(name string) string {
+	value := r.clean(name, os.Getenv(name))
+	if strings.Contains(value, "#") && r.err == nil {
+		if _, err := os.Stat(value); err != nil {
+			r.err = &Error{Kind: ErrInvalid, Field: name, Detail: name + " has a trailing comment; put the comment on a separate line"}
+		}
+	}
+	return value
+}
 
 // fill sets an empty field to an environment variable's value.
 func (r *settingReader) fill(field *string, name string) {

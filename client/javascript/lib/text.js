@@ -1,4 +1,5 @@
 // The text of settings, which the node, the CLI and all packages read alike. Errors never show a value, which may be a secret.
+import {existsSync} from "node:fs";
 import process from "node:process";
 import {Invalid} from "./errors.js";
 
@@ -43,4 +44,9 @@ export function cleanSetting(name, text) {
  * @param {Record<string, string | undefined>} [environment]
  * @returns {string | undefined}
  */
-export const variable = (name, environment = process.env) => cleanSetting(name, environment[name] || "") || undefined;
+export function variable(name, environment = process.env) {
+  const text = cleanSetting(name, environment[name] || "");
+  // systemd and Docker keep an environment file's trailing comment in the value.
+  if (!text.includes("#") || existsSync(text)) return text || undefined;
+  throw new Invalid(`${name} has a trailing comment; put the comment on a separate line`, /** @type {object} */ ({field: name}));
+}

@@ -44,6 +44,12 @@ def trim(name: str, text: str) -> str:
 
 
 def variable(name: str, environment: Mapping[str, str] = os.environ) -> str | None:
-    """Return the setting in an environment variable, or None if it is unset or blank. Raises Invalid as `decode()` and `trim()` do."""
+    """Return the setting in an environment variable, or None if it is unset or blank.
+
+    Raises Invalid as `decode()` and `trim()` do, and for a trailing comment, which systemd and Docker keep in the value.
+    """
     text = trim(name, decode(name, os.fsencode(environment.get(name, ""))))
-    return os.fsdecode(text.encode()) or None  # a path keeps its bytes in any locale
+    text = os.fsdecode(text.encode())  # a path keeps its bytes in any locale
+    if "#" in text and not os.path.exists(text):
+        raise Invalid(f"{name} has a trailing comment; put the comment on a separate line", field=name)
+    return text or None

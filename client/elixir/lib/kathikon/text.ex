@@ -18,7 +18,13 @@ defmodule Kathikon.Text do
     # Without a UTF-8 locale, the VM returns each byte as one character.
     encoding = :file.native_name_encoding()
     bytes = :unicode.characters_to_binary(:os.getenv(String.to_charlist(name), []), encoding, encoding)
-    with "" <- setting!(name, bytes), do: nil
+    text = setting!(name, bytes)
+
+    # systemd and Docker keep an environment file's trailing comment in the value.
+    if String.contains?(text, "#") and not File.exists?(text),
+      do: raise(Error.new(:invalid, "#{name} has a trailing comment; put the comment on a separate line"))
+
+    if text != "", do: text
   end
 
   # Returns the text without a byte order mark, surrounding ASCII whitespace and one pair of ASCII quotes.

@@ -24,8 +24,13 @@ module Kathikon
         text
       end
 
-      # Returns the setting in an environment variable, or nil if it is unset or blank.
-      def variable(name, environment = ENV) = setting(name, environment[name]).then { |text| text unless text.empty? }
+      # Returns the setting in an environment variable, or nil if it is unset or blank. Rejects a trailing comment, which
+      # systemd and Docker keep in the value.
+      def variable(name, environment = ENV)
+        text = setting(name, environment[name])
+        reject(name, "has a trailing comment; put the comment on a separate line") if text.include?("#") && !File.exist?(text)
+        text unless text.empty?
+      end
 
       private
 
