@@ -120,6 +120,8 @@ grep -q 'oom_score_adj>, "1000", 4) *= 4' "$scratch/said" || fail "the verificat
 passed 'the OOM killer prefers the verification, whose death fails the backup'
 deploy/backup "$scratch/kept" 2 bucket/path 2>"$scratch/out" && fail 'a local path is accepted as a remote'
 expect_text "$scratch/out" "such as store:bucket/kathikon, not 'bucket/path'"
+deploy/backup "$scratch/kept" 2 'store:bucket # offsite' 2>"$scratch/out" && fail 'a comment is accepted as part of a remote'
+expect_text "$scratch/out" 'a comment cannot follow REMOTE'
 
 # ---- A new cluster begins with it; the old one goes on ----
 cluster_make fresh 3

@@ -36,5 +36,18 @@ while IFS= read -r program; do
   wait "$worker" || fail "$program ended with $? after SIGTERM: $(cat "$scratch/worker")"
   passed "as a service: $program"
 done < <(sed -n 's/^#\?PROGRAM="\(.*\)"/\1/p' deploy/systemd/app.conf)
+accepts() { # UNIT VARIABLE=VALUE
+  env "$2" sh -c "$(sed -n 's/\$\$/$/g; s/^ExecStartPre=//p' "deploy/systemd/kathikon-$1@.service")" 2>"$scratch/out"
+}
+# systemd removes the space between a closing quote and a comment.
+for setting in 'app PROGRAM=node worker.mjs # mail' 'app PROGRAM=node worker.mjs mail#main' 'work COMMAND=convert --to /data# main'; do
+  accepts "${setting%% *}" "${setting#* }" && fail "a trailing comment is accepted: $setting"
+  expect_text "$scratch/out" 'has a trailing comment'
+done
+# shellcheck disable=SC2016 # for the command's shell
+for setting in 'app PROGRAM=node worker.mjs' 'work COMMAND=cat # a shell comment' 'work COMMAND=[ $# = 0 ] && echo ${name#a} "#ops"'; do
+  accepts "${setting%% *}" "${setting#* }" || fail "$setting: $(cat "$scratch/out")"
+done
+passed 'a trailing comment does not become an argument'
 exposure=$(systemd-analyze security --offline=true --no-pager "$unit" 2>/dev/null | sed -n 's/.*exposure level for [^:]*: \([0-9.]*\).*/\1/p')
 awk -v e="${exposure:-10}" 'BEGIN { exit !(e <= 2.0) }' || fail "the exposure of the unit is $exposure, over 2.0"
