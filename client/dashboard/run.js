@@ -59,7 +59,6 @@ function keep() {
   site.redraw();
 }
 
-// Returns the next request's body. It has `states` even for one state, because the node otherwise gives up its order in a long scan.
 function body_of({next, wheres, extra}) {
   if (next) return {next};
   return {where: {...wheres[0], state: undefined, states: wheres.map(({state}) => state)}, ...extra};
