@@ -42,6 +42,10 @@ within 30 removed "$id" || fail 'an unpinned job has outlasted the limit'
 holds key-1
 id=$("$kathikon" enqueue charge --queue other)
 quietly "$kathikon" cancel "$id"
+for twice in 10,500 1h,2h; do
+  "$kathikon" queues set timed --keep-completed "$twice" 2>"$scratch/out" && fail "$twice was accepted"
+  expect_text "$scratch/out" 'at most one duration and one count'
+done
 is_silent queues set timed --keep-completed default
 passed 'a retention spares the keys'
 
