@@ -1,4 +1,5 @@
 """Tests declared queue settings and schedules, and the lookup of a unique key."""
+import os
 import random
 from concurrent.futures import ThreadPoolExecutor
 
@@ -117,11 +118,15 @@ class UniqueTest(ApiTest):
         self.assertEqual(self.find("")["id"], mail)
 
     def test_at_most_1000_tasks_use_one_key(self):
-        jobs = [{"worker": f"task{number}", "queue": self.queue, "unique_key": self.queue} for number in range(1000)]
-        self.good(post("/v1/jobs/enqueue", {"jobs": jobs}))
-        self.assertIn("limit of 1000 tasks", post("/v1/jobs", {**jobs[0], "worker": "more"}).json["detail"])
-        self.good(post(f"/v1/jobs/{self.find('')['id']}/cancel"))
-        self.make(worker="more", unique_key=self.queue)
+        def post_elsewhere(target, body=None):  # so many names would displace the other tests' tasks from the node's history
+            return send("POST", target, body, address=os.environ["KTH_HTTP_SMALL"])
+
+        jobs = [{"worker": f"task{number}", "queue": self.queue, "unique_key": self.queue} for number in range(1001)]
+        first = self.good(post_elsewhere("/v1/jobs", jobs[0]), 201)
+        self.good(post_elsewhere("/v1/jobs/enqueue", {"jobs": jobs[1:1000]}))
+        self.assertIn("limit of 1000 tasks", post_elsewhere("/v1/jobs", jobs[1000]).json["detail"])
+        self.good(post_elsewhere(f"/v1/jobs/{first['id']}/cancel"))
+        self.good(post_elsewhere("/v1/jobs", jobs[1000]), 201)
 
     def test_an_invalid_key_or_queue_is_rejected(self):
         for query in ("", "?key=" + "k" * 256, "?key=k&queue=*", "?key=k&worker=" + "w" * 256):

@@ -105,7 +105,8 @@ void example_query_holder(struct buffer *to)
 
 void example_query_holder_task(struct buffer *to)
 {
-    const struct query_holder query = {.key = slice_text("album-7"), .task = slice_text("scan")};
+    const struct query_holder query = {
+        .key = slice_text("album-7"), .queue = slice_text("mail"), .task = slice_text("scan")};
     command_encode_query_holder(to, &query);
 }
 
