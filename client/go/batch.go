@@ -219,10 +219,10 @@ func (b *Batch) skip(job encodedJob) {
 	}
 }
 
-// membership returns the id and lease token of the running job if that job is a member of the
-// batch. They allow the job to add members after the batch was closed.
+// membership returns the id and lease token of the running job when it adds to a batch. The job can
+// then add to its own closed batch, and no batch waits for a duplicate of that job.
 func (c *Client) membership(ctx context.Context, batchID string) (id, token string) {
-	if job := c.runningJob(ctx); job != nil && batchID != "" && job.Batch == batchID {
+	if job := c.runningJob(ctx); job != nil && batchID != "" {
 		return job.ID, job.Token
 	}
 	return "", ""

@@ -95,6 +95,16 @@ class MemberTest(unittest.TestCase):
         self.assertEqual([(made.new, made.exists, made.duplicates) for made in summaries], [(2, 0, duplicates), (0, 2, duplicates)])
         self.assertEqual(record(batch)["members"], 3)
 
+    def test_a_new_batch_waits_for_any_holder_but_the_job_that_fills_it(self):
+        outside = client.enqueue(idle(1, unique="outside"))
+        filler = client.enqueue(idle(1, unique="filler").with_options(queue="filler", lease=3600))
+        [claimed] = client.request("POST", "/v1/jobs/claim", {"queues": ["filler"]})["jobs"]
+        self.addCleanup(running.reset, running.set(Attempt(claimed)))
+        with client.batch() as batch:
+            self.assertEqual(batch.enqueue(idle(2, unique="filler")).id, filler.id)
+            self.assertNotEqual(batch.enqueue(idle(2, unique="outside")).id, outside.id)
+        self.assertEqual(record(batch)["members"], 1)
+
     def test_a_members_bulk_enqueue_needs_its_lease_and_its_own_batch(self):
         with client.batch() as other:
             other.enqueue(idle(0))

@@ -133,12 +133,12 @@ defmodule Kathikon.Batch do
     end
   end
 
-  # Returns the request fields that let the running job add to its own batch, even if that is closed.
-  # Returns no fields for any other batch.
+  # Returns the request fields that name the running job when it adds to a batch. The job can then
+  # add to its own closed batch, and no batch waits for a duplicate of that job.
   @spec membership(Client.t(), String.t() | nil) :: map()
   def membership(client, batch) do
     case batch && running_job(client) do
-      %Job{id: id, lease: %{batch: ^batch, token: token}} -> %{member: id, member_token: token}
+      %Job{id: id, lease: %{token: token}} -> %{member: id, member_token: token}
       _ -> %{}
     end
   end
