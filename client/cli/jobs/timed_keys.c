@@ -28,6 +28,11 @@ bool timed_key_is_active(const struct kth_job *job)
     return key_end_ms(job) > os_wall_ms();
 }
 
+bool timed_key_has_ended(const struct kth_job *job)
+{
+    return key_end_ms(job) != 0 && !timed_key_is_active(job);
+}
+
 bool timed_key_warn(const struct kth_job *job)
 {
     char id[KTH_ID_TEXT_SIZE];

@@ -10,6 +10,9 @@
 /* Returns true if @job has a timed key whose period lasts beyond now. */
 bool timed_key_is_active(const struct kth_job *job);
 
+/* Returns true if @job has a timed key whose period is over. */
+bool timed_key_has_ended(const struct kth_job *job);
+
 /* Warns that deleting @job frees its key, and returns true, if that key is active. */
 bool timed_key_warn(const struct kth_job *job);
 

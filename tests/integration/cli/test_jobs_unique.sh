@@ -53,12 +53,15 @@ cmp -s "$scratch/args" "$scratch/got" || fail 'the worker got other arguments'
 passed 'large arguments come as they went'
 
 # ---- A dump ----
+quietly "$kathikon" queues set early --max-attempts 3 # A dump lists this queue's jobs first.
 holder=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d) || fail 'enqueue'
-member=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d --batch "$("$kathikon" batch open)") || fail 'enqueue'
+member=$("$kathikon" enqueue sync --queue early --unique shop-7 --unique-until 1d --batch "$("$kathikon" batch open)") || fail 'enqueue'
 "$kathikon" show "$member" | matches "$holder" || fail 'show does not name the holder'
-"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'dump'
-start_node copy
-"$kathikon" cluster load --finished --without-batches "$scratch/dump" 2>"$scratch/said" || fail "load: $(cat "$scratch/said")"
+for name in copy second; do # In the second dump, the member has no batch.
+  "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'dump'
+  start_node "$name"
+  "$kathikon" cluster load --finished --without-batches "$scratch/dump" 2>"$scratch/said" || fail "load: $(cat "$scratch/said")"
+done
 refused 1 'a newer job has replaced the job' retry "$first"
 unless_hung "$kathikon" work --queue shops --exec 'echo synced' --max-jobs 1 2>/dev/null
 [ "$("$kathikon" --json show "$member" | jq -r '"\(.state) \(.attempts)"')" = 'completed 0' ] || fail 'the member has lost its holder'
