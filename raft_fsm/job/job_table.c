@@ -7,6 +7,7 @@ void job_table_init(struct job_table *table, struct cow *cow)
     pages_init(&table->records, cow, sizeof(struct job));
     hash_index_init(&table->by_id);
     hash_index_init(&table->by_key);
+    hash_index_init(&table->copies);
     chunks_init(&table->side, sizeof(struct job_side));
     chunks_init(&table->retry_places, sizeof(uint32_t));
 }
@@ -22,6 +23,7 @@ void job_table_release(struct job_table *table, struct cow *cow)
     pages_release(&table->records);
     hash_index_release(&table->by_id);
     hash_index_release(&table->by_key);
+    hash_index_release(&table->copies);
     chunks_release(&table->side);
     chunks_release(&table->retry_places);
 }

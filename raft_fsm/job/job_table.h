@@ -28,7 +28,9 @@ struct job_table {
     struct pages records;     /* struct job */
     struct hash_index by_id;  /* For lookups only, never iterated. */
     struct hash_index by_key; /* Jobs with JOB_FLAG_KEY, by unique key. */
-    struct chunks side;       /* struct job_side */
+    /* Members that have taken the outcome of a timed key's holder. See transition_follow.h. */
+    struct hash_index copies;
+    struct chunks side; /* struct job_side */
     /* Each due retry's position in queue_side.due_retries, as a uint32_t. Grows on demand. */
     struct chunks retry_places;
 };

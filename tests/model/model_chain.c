@@ -156,6 +156,8 @@ static struct model_job *next_follower(const struct model *model)
                                                : job->follows->view.seq < next->follows->view.seq);
         if (is_earlier) next = job;
     }
+    struct model_job *restart = next == NULL ? NULL : model_restart_of(model, next->follows);
+    if (restart != NULL) next = restart;
     if (next == NULL || !next_turn(model, NULL, &turn)) return next;
     return next->follows->view.seq <= turn.first->view.seq ? next : NULL;
 }
