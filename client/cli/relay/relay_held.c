@@ -3,28 +3,40 @@
 #include <stdio.h>
 
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
 
 static struct slice name_of(struct slice queue)
 {
     return queue.size == 0 ? slice_text("default") : queue;
 }
 
-size_t relay_held_find(const struct relay_held *held, struct slice queue)
+bool relay_held_is_keyed(struct slice options)
+{
+    struct job_unique unique;
+    return job_unique_find(options, &unique) && unique.until == KTH_UNIQUE_SPAN &&
+           !job_options_are_ordered(options);
+}
+
+size_t relay_held_find(const struct relay_held *held, struct slice queue, bool is_keyed)
 {
     size_t index = 0;
     while (index < held->count && !slice_equal(slice_text(held->queues[index]), name_of(queue))) {
         index++;
     }
-    return index;
+    return index < held->count && held->only_keyed[index] && !is_keyed ? held->count : index;
 }
 
-bool relay_held_add(struct relay_held *held, struct slice queue)
+bool relay_held_add(struct relay_held *held, struct slice queue, bool only_keyed)
 {
-    if (relay_held_find(held, queue) < held->count) return true;
+    if (relay_held_find(held, queue, only_keyed) < held->count) return true;
     struct slice name = name_of(queue);
-    if (held->count == RELAY_HELD_MAX || !text_is_queue_name(name)) return false;
-    (void)snprintf(held->queues[held->count++], sizeof(*held->queues), "%.*s", (int)name.size,
+    size_t index = relay_held_find(held, queue, true);
+    if (index == RELAY_HELD_MAX || !text_is_queue_name(name)) return false;
+    if (index == held->count) held->count++;
+    (void)snprintf(held->queues[index], sizeof(*held->queues), "%.*s", (int)name.size,
                    (const char *)name.data);
+    held->only_keyed[index] = only_keyed;
     held->has_grown = true;
     return true;
 }

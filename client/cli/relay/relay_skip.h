@@ -10,17 +10,18 @@
 
 #define RELAY_SKIP_SLOTS (1u << 20)
 
-/* A direct-mapped cache. Each slot is 0, or a hash of a file's name and its only queue. */
+/* A direct-mapped cache. Each slot is 0, or a hash of a file's name, its only queue, and whether
+ * all its rows are keyed. */
 struct relay_skip {
     uint64_t slots[RELAY_SKIP_SLOTS];
 };
 
-/* Returns true if the file @name has rows, and all @count of them belong to held queues. Caches the
+/* Returns true if the file @name has rows, and all @count of them are held. Caches the
  * file if it has only one queue. */
 bool relay_skip_rows(struct relay_skip *skip, const struct relay_held *held, const char *name,
                      const struct relay_row *rows, size_t count);
 
-/* Returns true if the cache knows that the file @name has only rows of a held queue. */
+/* Returns true if the cache knows that the file @name has only held rows. */
 bool relay_skip_name(const struct relay_skip *skip, const struct relay_held *held,
                      const char *name);
 

@@ -255,7 +255,7 @@ TEST(a_job_that_depends_on_a_held_job_is_kept_at_the_head_of_its_group)
                                  "\"after\": [\"00000000000000000000000000000001\"]}");
     rows[3].options = slice_text("{\"group\": \"g\", \"group_ordered\": true}");
     item_status[1] = KTH_ERR_NOT_FOUND;
-    assert_true(relay_held_add(&held, slice_text("even")));
+    assert_true(relay_held_add(&held, slice_text("even"), false));
     assert_int_equal(relay_send(&cluster, &held, rows, 4, outcomes), KTH_OK);
     assert_int_equal(outcomes[1].fate, RELAY_RETRY);
     assert_int_equal(outcomes[3].fate, RELAY_RETRY);
@@ -267,7 +267,7 @@ TEST(with_too_many_full_queues_the_relay_backs_off)
     for (unsigned i = 0; i < RELAY_HELD_MAX; i++) {
         char name[16];
         (void)snprintf(name, sizeof(name), "q%u", i);
-        assert_true(relay_held_add(&held, slice_text(name)));
+        assert_true(relay_held_add(&held, slice_text(name), false));
     }
     item_status[0] = KTH_ERR_LIMIT;
     assert_int_equal(relay_send(&cluster, &held, rows, 1, outcomes), KTH_ERR_LIMIT);
@@ -276,8 +276,8 @@ TEST(with_too_many_full_queues_the_relay_backs_off)
 
 TEST(queues_are_released_only_after_the_other_queues_had_their_time)
 {
-    assert_true(relay_held_add(&held, slice_text("")));
-    assert_int_equal(relay_held_find(&held, slice_text("default")), 0);
+    assert_true(relay_held_add(&held, slice_text(""), false));
+    assert_int_equal(relay_held_find(&held, slice_text("default"), false), 0);
     assert_false(relay_held_end_round(&held, 1));
     assert_false(relay_held_end_round(&held, 60000));
     assert_false(relay_held_end_round(&held, 60000 + RELAY_HELD_MS - 1));
