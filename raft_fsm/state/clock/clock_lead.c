@@ -39,6 +39,14 @@ bool job_is_converted(const struct job *job)
            !job_is_message(job);
 }
 
+uint64_t clock_lead_available_ms(const struct fsm *fsm, const struct job *job)
+{
+    bool waits = job->state == KTH_JOB_SCHEDULED && job->scheduled_ms != 0 && job->token == 0;
+    if (!waits || fsm->core.lead_end_ms == 0 || job_is_message(job)) return job->available_ms;
+    uint64_t due_ms = clock_lead_convert(fsm, job->scheduled_ms);
+    return due_ms < job->available_ms ? due_ms : job->available_ms;
+}
+
 void clock_lead_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     const struct timer timer = {.due = job->scheduled_ms, .seq = job->seq, .slot = slot};

@@ -28,6 +28,9 @@ bool clock_lead_is_newer(const struct fsm *fsm, const struct job *job, struct sl
  * current conversion of its requested time, which is earlier if the clock is less far ahead. */
 bool job_is_converted(const struct job *job);
 
+/* Returns job->available_ms, or an earlier time if the clock is now less far ahead. */
+uint64_t clock_lead_available_ms(const struct fsm *fsm, const struct job *job);
+
 /* Add or remove the timer of a job for which job_is_converted() is true. */
 void clock_lead_add(struct fsm *fsm, uint32_t slot, const struct job *job);
 void clock_lead_remove(struct fsm *fsm, uint32_t slot);
