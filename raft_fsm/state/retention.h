@@ -83,4 +83,8 @@ static inline void key_limit_count(struct fsm *fsm, const struct job *job, int s
 enum kth_status key_limit_check(const struct fsm *fsm, const struct job_spec *spec,
                                 const char **why);
 
+/* Returns the @result to store for the unfinished @job, or the marker of a dropped result if it would
+ * let timed keys take the capacity for other work. Admission cannot foresee the size of results. */
+struct slice key_limit_result(const struct fsm *fsm, const struct job *job, struct slice result);
+
 #endif

@@ -1,7 +1,7 @@
 /* dropped_result.h - The marker that a worker stores instead of a result that it cannot store.
  *
- * The marker is an ordinary result, {"kathikon_dropped_result":"CAUSE"}, so the cluster needs no rule
- * for it. The language packages write and recognize the same object. */
+ * The marker is an ordinary result, {"kathikon_dropped_result":"CAUSE"}, which the cluster stores like
+ * any other. The language packages and the limit on timed keys write the same object. */
 #ifndef KTH_CLIENT_LIB_CORE_DROPPED_RESULT_H
 #define KTH_CLIENT_LIB_CORE_DROPPED_RESULT_H
 

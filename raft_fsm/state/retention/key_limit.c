@@ -5,12 +5,16 @@
 #include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/retention.h"
+#include "raft_fsm/state/retention/classes.h"
 #include "raft_fsm/state/retention/eviction.h"
 
 #define PERCENT_MAX (100u * KEYS_FULL_PERCENT)
 
 #define RUN_COST 120u /* What the history of one successful attempt adds to the state size. */
 
+#define DROPPED_RESULT "{\"kathikon_dropped_result\":\"timed unique keys fill the cluster\"}"
+
+/* A relay recognizes these errors by their first words. */
 #define KEYS_ERROR(limit, remedy) \
     "timed unique keys fill their share of " limit ": shorten the keys' periods, or " remedy
 
@@ -62,6 +66,14 @@ static uint64_t percent(uint64_t part, uint64_t whole)
     return (part * 100 - 1) / whole + 1;
 }
 
+/* Returns the usage above which @limit, of this @size, evicts pinned jobs. */
+static uint64_t target_of(const struct fsm *fsm, const struct key_limit *limit, uint64_t size)
+{
+    uint64_t used = eviction_used(fsm, limit->measure);
+    return limit->is_disk ? eviction_disk_target(fsm, limit->measure, size, used)
+                          : eviction_target(size);
+}
+
 /* Returns how much of their capacity under @limit the keys take, in percent. */
 static uint64_t keys_percent(const struct fsm *fsm, const struct key_limit *limit)
 {
@@ -70,8 +82,7 @@ static uint64_t keys_percent(const struct fsm *fsm, const struct key_limit *limi
     if (size == 0) return 0;
     uint64_t share = size / 16;
     uint64_t used = eviction_used(fsm, limit->measure);
-    uint64_t target = limit->is_disk ? eviction_disk_target(fsm, limit->measure, size, used)
-                                     : eviction_target(size);
+    uint64_t target = target_of(fsm, limit, size);
     uint64_t yields = by_tier[TIER_HISTORY] + by_tier[TIER_CANCELLED] + by_tier[TIER_DEAD_INPUTS] +
                       (by_tier[TIER_BATCHES] > share ? by_tier[TIER_BATCHES] - share : 0);
     /* A backlog of other jobs must leave the keys their share. */
@@ -106,7 +117,26 @@ enum kth_status key_limit_check(const struct fsm *fsm, const struct job_spec *sp
         if (limits[i].measure == USAGE_PAYLOAD_BYTES && !has_payload) continue;
         if (keys_percent(fsm, &limits[i]) <= KEYS_FULL_PERCENT) continue;
         *why = limits[i].error;
-        return KTH_ERR_LIMIT; /* A relay then holds back only this job's queue. */
+        return KTH_ERR_LIMIT; /* Unlike KTH_ERR_MEMORY, this does not stop a relay. */
     }
     return KTH_OK;
+}
+
+struct slice key_limit_result(const struct fsm *fsm, const struct job *job, struct slice result)
+{
+    const struct slice marker = slice_text(DROPPED_RESULT);
+    if (result.size <= marker.size || (job->flags & JOB_FLAG_KEY) == 0 ||
+        !fsm_has(fsm, FEATURE_KEPT_KEYS) || job_options_are_message(job_payload(job).options) ||
+        job_pin_end_ms(fsm, job, JOB_CLASS_KEY) <= fsm->core.wall_ms) {
+        return result;
+    }
+    uint64_t keys = fsm->finished[USAGE_STATE_BYTES][TIER_KEYS] +
+                    fsm->unfinished_keys[USAGE_STATE_BYTES] + result.size;
+    for (size_t i = 0; i < LIMIT_COUNT; i++) {
+        uint64_t size = size_of(fsm, &limits[i]);
+        if (limits[i].measure != USAGE_STATE_BYTES || size == 0) continue;
+        uint64_t target = target_of(fsm, &limits[i], size);
+        if (keys > target + target / 6) return marker; /* Seven eighths of state_max. */
+    }
+    return result;
 }
