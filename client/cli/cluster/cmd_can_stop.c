@@ -1,6 +1,7 @@
 /* cmd_can_stop.c - `kathikon cluster can-stop`: checks that a majority remains without one node. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/cli/cluster/node_views.h"
@@ -21,6 +22,7 @@ struct remainder {
     size_t needed;           /* The size of a majority. */
     size_t count;            /* The most ready voters that one of them reaches, including itself. */
     char why[WHY_SIZE + 64]; /* Why another voter does not count. */
+    char veto[WHY_SIZE];     /* Why the leader cannot spare the node. Otherwise empty. */
 };
 
 /* Returns the view of @member if it is a ready voter that remains. Otherwise returns NULL. */
@@ -64,6 +66,18 @@ static void count_voters(const struct node_views *views, const struct kth_member
     rest->needed = voters / 2 + 1;
 }
 
+/* Returns true if the leader of @view can spare no voter, and relies on @member. A voter with a full
+ * or slow disk still reports that it is ready, and only the leader's text names such a voter. See
+ * readiness_has_spare(). */
+static bool leader_needs(const struct node_view *view, const struct kth_member *member)
+{
+    char failed[48];
+    (void)snprintf(failed, sizeof(failed), "node %" PRIu64 ", which", member->id);
+    bool is_available = member->connected && strcmp(member->state, "emptied") != 0 &&
+                        strstr(view->health.no_spare, failed) == NULL;
+    return view->health.no_spare[0] != '\0' && member->voter && is_available;
+}
+
 /* Asks all nodes once, and returns the exit code. Prints nothing. */
 static int poll_nodes(const struct cli *cli, struct remainder *rest)
 {
@@ -74,8 +88,12 @@ static int poll_nodes(const struct cli *cli, struct remainder *rest)
         node_views_add_members(views, best->list, rest->cluster_id);
         best = node_views_best(views, rest->cluster_id); /* The leader has the newest list. */
         count_voters(views, best->list, rest);
-        code = rest->count >= rest->needed ? CLI_OK : CLI_REFUSED;
-        if (member_find(best->list, rest->id) == NULL) code = CLI_NOT_FOUND;
+        const struct kth_member *member = member_find(best->list, rest->id);
+        bool is_needed = member != NULL && leader_needs(best, member);
+        (void)snprintf(rest->veto, sizeof(rest->veto), "%s",
+                       is_needed ? best->health.no_spare : "");
+        code = rest->count >= rest->needed && !is_needed ? CLI_OK : CLI_REFUSED;
+        if (member == NULL) code = CLI_NOT_FOUND;
     }
     node_views_free(views);
     return code;
@@ -89,6 +107,8 @@ static int report(const struct cli *cli, const struct remainder *rest, int code)
         cli_message("cluster can-stop: node %" PRIu64 " is not a member of the cluster; kathikon "
                     "cluster status lists the node ids",
                     rest->id);
+    } else if (code == CLI_REFUSED && rest->count >= rest->needed) {
+        cli_message("cluster can-stop: do not stop node %" PRIu64 ": %s", rest->id, rest->veto);
     } else if (code == CLI_REFUSED) {
         cli_message("cluster can-stop: do not stop node %" PRIu64 ", because a majority needs %zu "
                     "ready and connected voters, but only %zu would remain%s%s",
@@ -129,5 +149,6 @@ const struct cli_command command_cluster_can_stop = {
     "cluster can-stop", "ID",
     "check that the cluster keeps its majority without a node\n"
     "The exit code is 0 if the other voters that are ready and connected form a majority, and 1\n"
-    "if they do not. The node itself may already be down. The command changes nothing.\n",
+    "if they do not, or if the leader cannot spare the node. The node itself may already be down.\n"
+    "The command changes nothing.\n",
     NULL, can_stop_run};

@@ -195,3 +195,25 @@ within 30 warns_if_full 'node 1 rejects new jobs' cluster status || fail 'cluste
 stop_node full/1 KILL
 umount "$disk"
 passed 'both commands warn about a full disk'
+
+# ---- A voter with a full disk is ready, but cannot stand in for another voter ----
+cluster_make spare 3 'segment_size = 8M'
+quietly mount --mkdir -t tmpfs -o size=100m,mode=700 tmpfs "$scratch/spare/2"
+cluster_start spare 3
+export KATHIKON_NODES=${nodes_spare:?}
+quietly "$kathikon" cluster wait --for $((60 * factor))s
+quietly "$kathikon" cluster transfer 1
+quietly "$kathikon" cluster can-stop 3
+cat /dev/zero >"$scratch/spare/2/filler" 2>/dev/null
+noise 40000 1 >"$scratch/args"
+has_no_spare() {
+  "$kathikon" enqueue w --args-file "$scratch/args" >/dev/null 2>&1
+  "$kathikon" cluster status 2>&1 | matches 'Check node 2, which'
+}
+within 60 has_no_spare || fail 'the leader does not notice the full disk'
+"$kathikon" --timeout $((2 * factor))s cluster can-stop 3 >"$scratch/out" 2>&1 && fail 'can-stop relies on a full disk'
+expect_text "$scratch/out" 'Check node 2, which'
+quietly "$kathikon" cluster can-stop 2
+for node in 1 2 3; do stop_node "spare/$node" KILL; done
+umount "$scratch/spare/2"
+passed 'cluster can-stop does not count a voter with a full disk, which may stop itself'
