@@ -135,6 +135,10 @@ static void print_data_dir(const struct verified *found)
         (void)printf("log       entries %llu to %llu\n", LL(found->first_index),
                      LL(found->last_index));
     }
+    if (found->is_open_with_users && found->members.count == 1) { /* kathikon-setup reads this. */
+        (void)printf("users     exist, but anonymous has full access (peer %s)\n",
+                     found->members.at[0].address);
+    }
     print_state(found);
 }
 

@@ -63,6 +63,19 @@ static enum kth_status entries_apply(struct replica *r, struct error *err)
     return KTH_OK;
 }
 
+static bool is_open_with_users(const struct fsm *fsm)
+{
+    struct fsm_user anonymous;
+    struct user_right right;
+    if (fsm_user_count(fsm) == 0 || !fsm_user_find(fsm, slice_text(USER_ANONYMOUS), &anonymous)) {
+        return false;
+    }
+    while (user_right_next(&anonymous.rights, &right)) {
+        if (right.verbs == COMMAND_VERB_CLUSTER) return true;
+    }
+    return false;
+}
+
 static void fill(const struct replica *r, struct verified *verified)
 {
     verified->term = r->term_vote.term;
@@ -75,6 +88,7 @@ static void fill(const struct replica *r, struct verified *verified)
     verified->wall_ms = fsm_wall_ms(r->fsm);
     verified->state_bytes = fsm_state_bytes(r->fsm);
     verified->members = r->members;
+    verified->is_open_with_users = is_open_with_users(r->fsm);
 }
 
 enum kth_status verify_directory(const struct replica_options *options, struct disk *disk,
