@@ -13,6 +13,8 @@ class TLSTest < Minitest::Test
     key, certificate = OpenSSL::PKey::EC.generate("prime256v1"), OpenSSL::X509::Certificate.new
     certificate.subject = certificate.issuer = OpenSSL::X509::Name.parse("/CN=#{name}")
     certificate.not_before, certificate.not_after, certificate.public_key = Time.now - 3600, Time.now + 3600, key
+    certificate.version = 2
+    certificate.add_extension(OpenSSL::X509::ExtensionFactory.new.create_extension("subjectAltName", "IP:127.0.0.1"))
     [certificate.sign(key, "SHA256"), key]
   end
 
