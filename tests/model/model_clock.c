@@ -40,7 +40,7 @@ struct model_job *model_converted_first(const struct model *model, uint64_t *due
     for (unsigned i = 0; i < model->job_count && model->lead_end_ms != 0; i++) {
         struct model_job *job = model->jobs[i];
         const struct kth_job *view = &job->view;
-        if (job->gone || view->state != KTH_JOB_SCHEDULED || job->waits != 0) continue;
+        if (job->gone || view->state != KTH_JOB_SCHEDULED || model_waits(job)) continue;
         if (view->token != 0 || view->scheduled_at_ms == 0 || model_is_message(job)) continue;
         if (view->available_at_ms <= view->scheduled_at_ms) continue;
         if (first == NULL || view->scheduled_at_ms < first->view.scheduled_at_ms) first = job;
