@@ -373,17 +373,37 @@ static void prepare_fifo(struct run *run)
     apply(run);
 }
 
-static void start_fifo(struct run *run, struct item item)
+static void put_sender(struct run *run)
 {
     job_option_put(&run->options, JOB_OPTION_META, slice_text(JOB_MESSAGE_PREFIX "shop\"}}"));
+}
+
+static void start_fifo(struct run *run, struct item item)
+{
+    put_sender(run);
     put_timed_key(run, item);
     job_group_put(&run->options, &(struct job_group){.key = name_of(item), .ordered = true});
     assert_true(job_options_are_message(buffer_slice(&run->options)));
     enqueue_to(run, job_of(item, 0), slice_text("orders.fifo"));
     run_work(run, slice_text("orders.fifo"));
 }
-const struct load load_fifo = {
-    .prepare = prepare_fifo, .start = start_fifo, .holds = key_is_held, .has_ended = key_is_free};
+
+/* A deduplication id drops only another message. */
+static bool message_is_dropped(struct run *run, struct item item)
+{
+    put_sender(run);
+    return key_is_held(run, item);
+}
+
+static bool message_is_stored(struct run *run, struct item item)
+{
+    put_sender(run);
+    return key_is_free(run, item);
+}
+const struct load load_fifo = {.prepare = prepare_fifo,
+                               .start = start_fifo,
+                               .holds = message_is_dropped,
+                               .has_ended = message_is_stored};
 
 static void prepare_cron(struct run *run)
 {
