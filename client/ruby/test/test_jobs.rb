@@ -123,6 +123,13 @@ class JobsTest < Minitest::Test
     assert_match(/did not run the job/, perform(around: ->(_) {}) { 1 }.last[:reason])
   end
 
+  def test_each_call_gets_a_copy_of_the_arguments_with_the_same_objects_from_the_hook
+    mutex, seen = Mutex.new, []
+    twice = ->(job, &work) { job.args.store("lock", mutex) && 2.times { work.call } }
+    ending = perform(around: twice, args: { "pages" => [+"a"] }) { |pages:, lock:| (seen << [pages.first << "b", lock]) && nil }
+    assert_equal [["complete", {}], [["ab", mutex]] * 2], [ending, seen]
+  end
+
   def test_reasons_are_whole_letters
     assert_equal "caf?", Kathikon::Endings.cut("caf\xE9")
     assert_equal "é", Kathikon::Endings.cut("éé", 3)

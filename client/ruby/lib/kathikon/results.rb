@@ -17,8 +17,12 @@ module Kathikon
     job.fetch(name) { job["#{name}_text"] || job["#{name}_base64"]&.unpack1("m") }
   end
 
-  # Returns a deep copy of parsed JSON. Internal to the package.
-  def self.copy(value) = Marshal.load(Marshal.dump(value))
+  # Returns a deep copy of parsed JSON, but shares any other object that a hook has added. Internal to the package.
+  def self.copy(value)
+    return value.map { |item| copy(item) } if value.instance_of?(Array)
+    return value.transform_values { |item| copy(item) } if value.instance_of?(Hash)
+    value.instance_of?(String) ? value.dup : value
+  end
 
   # An Enumerable of Outcome objects that fetches further pages on demand.
   #
