@@ -67,7 +67,8 @@ func (w *watched) Value(key any) any {
 		return w
 	}
 	value := w.Context.Value(key)
-	if inner, ok := value.(context.Context); ok && inner.Err() != nil { // this is how context.Cause reads a cancellation
+	// This is how context.Cause reads a cancellation. An application can also store an unrelated context as a value.
+	if inner, ok := value.(context.Context); ok && inner.Err() != nil && w.Context.Err() != nil {
 		w.job.noteCaller()
 		w.receive()
 	}

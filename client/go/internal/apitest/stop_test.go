@@ -88,6 +88,11 @@ func TestAStopCountsOnlyWhereItIsReceived(t *testing.T) {
 			s.query(s.handler, "select")
 			charge(s.handler, func(own context.Context) { s.get(own, "/"); s.query(own, "select"); s.stop() })
 		}},
+		"a cancelled context as a value": {unseen, func(s *scene) {
+			other, cancel := context.WithCancel(context.Background())
+			cancel()
+			charge(context.WithValue(s.handler, s, other), func(own context.Context) { own.Value(s); s.stop() })
+		}},
 		"an open context":         {saved, func(s *scene) { s.chargeBeside(s.handler, func() {}) }},
 		"an open wrapped context": {saved, func(s *scene) { s.chargeBeside(frameworkContext{s.handler}, func() {}) }},
 		"an earlier timeout": {saved, func(s *scene) {
