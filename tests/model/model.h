@@ -256,7 +256,7 @@ uint64_t model_due_schedule_ms(const struct model *model);
 /* As fsm_take_woken(). */
 bool model_take_woken(struct model *model, struct slice *queue_out);
 
-/* The only meta that the model takes as the mark of an SQS message. */
+/* The meta of a generated SQS message. */
 #define MODEL_MESSAGE_META "{\"sqs\":{\"sender\":\"a\"}}"
 bool model_is_message(const struct model_job *job);
 

@@ -7,9 +7,11 @@
 
 bool model_is_message(const struct model_job *job)
 {
+    const struct slice start = slice_text("{\"sqs\":{\"sender\":\"");
     struct slice meta;
     return !job->gone && job_option_find(model_slice(job->view.options), JOB_OPTION_META, &meta) &&
-           slice_equal(meta, slice_text(MODEL_MESSAGE_META));
+           meta.size > start.size && slice_equal(slice_of(meta.data, start.size), start) &&
+           memchr(meta.data + start.size, '"', meta.size - start.size) != NULL;
 }
 
 uint64_t model_retention_end_ms(const struct model *model, const struct model_job *job)
