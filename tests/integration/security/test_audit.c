@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <kathikon/users.h>
+
 #include "raft_fsm/command/command.h"
 #include "tests/integration/harness/cluster.h"
 #include "tests/integration/harness/raw.h"
@@ -25,7 +27,14 @@ static int setup(void **state)
     if (setenv("KATHIKON_AUDIT_LOG", path, 1) != 0) return -1;
     cluster_start_all(&cluster);
     (void)cluster_wait_leader(&cluster, 20000);
-    return 0;
+    /* The examples carry no access token, and one of them creates a user. */
+    struct kth_client *client = cluster_client(&cluster, ANSWER_MS);
+    struct kth_user_change change;
+    kth_user_change_init(&change);
+    change.rights = "cluster";
+    enum kth_status status = kth_user_set(client, "anonymous", &change, NULL);
+    kth_client_close(client, 0);
+    return status == KTH_OK ? 0 : -1;
 }
 
 static void send_example(const char *name, enum command_kind kind)
