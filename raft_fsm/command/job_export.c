@@ -95,9 +95,16 @@ void job_export_estimate(struct job_export *export)
 
 bool job_export_is_follower(const struct job_export *export)
 {
+    const struct kth_job *job = &export->job;
     struct job_unique unique;
-    return export->job.state == KTH_JOB_SCHEDULED && export->job.token == 0 && !export->holds_key &&
-           job_unique_find(options_of(export), &unique);
+    if (job->state != KTH_JOB_SCHEDULED || export->holds_key ||
+        !job_unique_find(options_of(export), &unique)) {
+        return false;
+    }
+    /* A job that has run follows only after a retry, which would otherwise have regained the key. */
+    bool is_retried =
+        job->history_count > 0 && job->history[job->history_count - 1].event == KTH_EVENT_RETRIED;
+    return job->token == 0 || (is_retried && unique.until != KTH_UNIQUE_START);
 }
 
 enum kth_status job_export_decode(struct slice record, struct job_export *export_out)

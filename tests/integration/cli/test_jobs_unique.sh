@@ -57,12 +57,19 @@ quietly "$kathikon" queues set early --max-attempts 3 # A dump lists this queue'
 holder=$("$kathikon" enqueue sync --queue shops --unique shop-7 --unique-until 1d) || fail 'enqueue'
 member=$("$kathikon" enqueue sync --queue early --unique shop-7 --unique-until 1d --batch "$("$kathikon" batch open)") || fail 'enqueue'
 "$kathikon" show "$member" | matches "$holder" || fail 'show does not name the holder'
+retried=$("$kathikon" enqueue sync --queue alone --unique shop-8 --max-attempts 1 --batch "$("$kathikon" batch open)") || fail 'enqueue'
+quietly "$kathikon" queues set alone --max-attempts 3
+unless_hung "$kathikon" work --queue alone --exec false --max-jobs 1 2>/dev/null
+quietly "$kathikon" enqueue sync --queue shops --unique shop-8
+quietly "$kathikon" retry "$retried"
 for name in copy second; do # In the second dump, the member has no batch.
   "$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'dump'
   start_node "$name"
   "$kathikon" cluster load --finished --without-batches "$scratch/dump" 2>"$scratch/said" || fail "load: $(cat "$scratch/said")"
 done
 refused 1 'a newer job has replaced the job' retry "$first"
-unless_hung "$kathikon" work --queue shops --exec 'echo synced' --max-jobs 1 2>/dev/null
-[ "$("$kathikon" --json show "$member" | jq -r '"\(.state) \(.attempts)"')" = 'completed 0' ] || fail 'the member has lost its holder'
+unless_hung "$kathikon" work --queue shops --exec 'echo synced' --max-jobs 2 2>/dev/null
+for id in "$member" "$retried"; do
+  [ "$("$kathikon" --json show "$id" | jq -r '"\(.state) \(.attempts)"')" = 'completed 0' ] || fail "the member $id has lost its holder"
+done
 passed 'after a load, a replaced job is still final, and a member still waits for the holder'
