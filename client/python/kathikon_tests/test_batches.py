@@ -119,8 +119,8 @@ class MemberTest(unittest.TestCase):
         holder, member = client.enqueue(idle(0, unique="held")), idle(1, unique="held")
         stored = client.batch().enqueue(member)
         self.assertEqual((stored.outcome, stored.id, client.get(stored.id)["state"]), ("duplicate", member.id, "scheduled"))
-        strict = client.batch(duplicates="error")
-        for enqueue in strict.enqueue, lambda job: strict.enqueue_many([job]):
+        single, bulk = client.batch(duplicates="error"), client.batch(duplicates="error")
+        for enqueue in single.enqueue, lambda job: bulk.enqueue_many([job]):
             with self.assertRaises(Conflict) as caught:
                 enqueue(idle(1, unique="held"))
             self.assertEqual(caught.exception.holder, holder.id)
