@@ -208,7 +208,8 @@ test("new connections use renewed TLS files, unless they are incomplete or do no
   t.after(() => fs.rmSync(folder, {recursive: true}));
   const [old, renewed] = ["old", "renewed"].map((name) => {
     const [cert, key] = [join(folder, `${name}.crt`), join(folder, `${name}.key`)];
-    execFileSync("openssl", ["req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", `/CN=${name}`, "-out", cert, "-keyout", key], {stdio: "pipe"});
+    execFileSync("openssl", ["req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", `/CN=${name}`, "-addext", "subjectAltName=IP:127.0.0.1",
+      "-out", cert, "-keyout", key], {stdio: "pipe"});
     return {cert: fs.readFileSync(cert, "utf8"), key: fs.readFileSync(key, "utf8")};
   });
   const server = createSecureServer({...old, requestCert: true, rejectUnauthorized: false}, (request, response) => {

@@ -198,7 +198,7 @@ func TestEachNodeGetsTheFirstAndLongestTryOfACallDuringAnOutage(t *testing.T) {
 // selfSigned returns a certificate and its key as PEM.
 func selfSigned(serial int64) (cert, key []byte) {
 	private := ed25519.NewKeyFromSeed(big.NewInt(serial).FillBytes(make([]byte, ed25519.SeedSize)))
-	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(24 * time.Hour)}
+	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(24 * time.Hour), DNSNames: []string{"node-1.kathikon"}}
 	signed := must(x509.CreateCertificate(rand.Reader, template, template, private.Public(), private))
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}),
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(private))})
