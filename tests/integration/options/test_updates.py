@@ -199,11 +199,12 @@ class ScheduleTest(UpdateTest):
             self.assertEqual(self.settings(name), wanted)
 
     def test_a_change_by_an_administrator_leaves_a_key_in_its_teams_namespace(self):
+        self.kathikon("user set anonymous cluster")
         name, token = next(names), self.kathikon("user set team manage:name* enqueue:team*").stdout.strip()
         self.cron_set(name, {"queue": "team", "unique": "key"}, token=token)
         self.kathikon(f"cron set {name} @yearly")
         self.kathikon(f"cron run {name}")
-        self.assertIn("holds the unique key", self.kathikon("enqueue other --queue team2 --unique key", code=1, token=token).stderr)
+        self.assertIn("holds the unique key", self.kathikon("enqueue report --queue team2 --unique key", code=1, token=token).stderr)
 
     def test_a_paused_schedule_stays_paused(self):
         name = next(names)

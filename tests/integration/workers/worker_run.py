@@ -457,7 +457,7 @@ class GrowingBatchRun(Run):
     async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
         added, entries = self.row["adds"], await self.log_index() - self.first_index
         requests = math.ceil(added / BULK_JOBS)
-        ticks = time.monotonic() - self.began  # An idle leader writes one entry every second.
+        ticks = 2 * (time.monotonic() - self.began)  # An idle leader and the worker's polls each write up to one entry a second.
         if len(proxy.enqueues) != requests or entries - ticks > requests + 1 + OTHER_ENTRIES_MAX:  # One entry completes the job.
             return f"{added} members took {len(proxy.enqueues)} requests and {entries} log entries"
         batch = await self.node.call("GET", f"/v1/batches/{self.batch['batch']}")
