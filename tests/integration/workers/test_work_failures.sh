@@ -54,14 +54,14 @@ for ttl in 1999 86400001 4294969296 5s -5000; do
   KATHIKON_SESSION_TTL_MS=$ttl "$kathikon" work --exec true --exit-when-idle 1s 2>"$scratch/worker" && fail "the worker accepts $ttl"
   grep -q 'KATHIKON_SESSION_TTL_MS .* 2000 to 86400000' "$scratch/worker" || fail "the error for $ttl lacks the range"
 done
-for ttl in '' 3599999 3600000; do
+for ttl in '' 3600000; do
   enqueue ttl --lease 1h >/dev/null
   job=$(enqueue ttl --lease 1h)
   KATHIKON_SESSION_TTL_MS=$ttl "$kathikon" work --queue ttl --max-jobs 2 --exec "'$kathikon' --json workers" 2>"$scratch/worker"
   "$kathikon" wait "$job" | grep -q "\"ttl_ms\":${ttl:-60000}" || fail "the session does not have the timeout '$ttl'"
-  [ "$(grep -c KATHIKON_SESSION_TTL_MS "$scratch/worker")" -eq $((ttl < 3600000)) ] || fail "wrong warnings: $(cat "$scratch/worker")"
+  ! grep KATHIKON_SESSION_TTL_MS "$scratch/worker" || fail 'the worker warns about a long lease'
 done
-passed 'KATHIKON_SESSION_TTL_MS sets the session timeout, and a longer lease causes one warning'
+passed 'KATHIKON_SESSION_TTL_MS sets the session timeout, and a lease may be longer'
 
 # ---- A closed terminal, and a user who does not wait for shutdown ----
 

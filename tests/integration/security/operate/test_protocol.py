@@ -46,6 +46,8 @@ def golden(name):
 def encode(name, body, version=1, accepts_hidden=False):
     if version >= 4 and name in (*SEARCHES, "QUERY_DEAD"):
         body = texts("shop") + body
+    if version == 2 and name == "QUERY_HOLDER":
+        body = texts("shop") + body
     if version == 2 and name == "QUERY_PREVIEW":
         body = pack("<I12x", 1) + body
     return pack("<IHBB", len(body), NUMBERS[name], version, accepts_hidden) + body
