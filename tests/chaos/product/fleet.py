@@ -20,7 +20,7 @@ from waiting import Failure, spawn, wait_for
 if TYPE_CHECKING:
     from run import Run
 
-LEASES_MS = [2000, 4000, 4000, 8000, 600_000]
+LEASES_MS = [2000, 4000, 4000, 8000, 2 * SESSION_TTL_MS]  # After a crash, a job can wait for its whole lease.
 
 
 class Worker:

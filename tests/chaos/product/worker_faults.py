@@ -70,7 +70,7 @@ def kill_process(worker: Worker) -> None:
 
 
 def kill_machine(worker: Worker) -> None:
-    """Kills the worker together with its watchdog, so that its leases or its session must expire."""
+    """Kills the worker together with its watchdog, so that its leases must expire."""
     pids = family(worker.agent.process.pid, parents())
     with worker.period("death"):
         send_signal(pids, signal.SIGSTOP)
