@@ -78,9 +78,9 @@ static int add_jobs(const struct load *load, bool was_scheduled, struct retry_gr
     const struct held_job *jobs = (const struct held_job *)(void *)load->held_jobs.data;
     int code = CLI_OK;
     for (size_t i = 0; i < load->held_jobs.size / sizeof(*jobs) && code == CLI_OK; i++) {
-        char text[KTH_ID_TEXT_SIZE];
         if (jobs[i].was_scheduled != was_scheduled) continue;
         if (jobs[i].is_expired) {
+            char text[KTH_ID_TEXT_SIZE];
             kth_id_format(&jobs[i].id, text);
             cli_message("job %s stays cancelled, because it or a dependency has expired", text);
         } else {
