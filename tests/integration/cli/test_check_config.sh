@@ -4,7 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$scratch" || exit 1
 
-(umask 077 && "$kathikon" token >token)
+(umask 077 && "$kathikon" token >./token)
 "$kathikon" --token-file token token --hash >hash.txt || fail 'cannot hash a token'
 mkdir -m 777 shared
 echo text >file
