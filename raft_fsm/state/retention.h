@@ -83,8 +83,12 @@ static inline void key_limit_count(struct fsm *fsm, const struct job *job, int s
 enum kth_status key_limit_check(const struct fsm *fsm, const struct job_spec *spec,
                                 const char **why);
 
-/* Returns the @result to store for the unfinished @job, or the marker of a dropped result if it would
- * let timed keys take the capacity for other work. Admission cannot foresee the size of results. */
-struct slice key_limit_result(const struct fsm *fsm, const struct job *job, struct slice result);
+/* Returns true if completing the unfinished @job would let timed keys take the capacity for other
+ * work. Admission cannot foresee the size of results, errors and histories. */
+bool key_limit_is_exceeded(const struct fsm *fsm, const struct job *job, size_t result_size);
+
+/* Drops the errors and the history of such a @job, which is between move_leave() and move_enter().
+ * Returns the result to store: the marker of a dropped result, unless @result is smaller. */
+struct slice key_limit_shed(struct fsm *fsm, struct job *job, struct slice result);
 
 #endif

@@ -4,6 +4,7 @@
  * leave no capacity for other work. */
 #include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/retention.h"
 #include "raft_fsm/state/retention/classes.h"
 #include "raft_fsm/state/retention/eviction.h"
@@ -122,21 +123,35 @@ enum kth_status key_limit_check(const struct fsm *fsm, const struct job_spec *sp
     return KTH_OK;
 }
 
-struct slice key_limit_result(const struct fsm *fsm, const struct job *job, struct slice result)
+bool key_limit_is_exceeded(const struct fsm *fsm, const struct job *job, size_t result_size)
 {
-    const struct slice marker = slice_text(DROPPED_RESULT);
-    if (result.size <= marker.size || (job->flags & JOB_FLAG_KEY) == 0 ||
-        !fsm_has(fsm, FEATURE_KEPT_KEYS) || job_options_are_message(job_payload(job).options) ||
+    if ((job->flags & JOB_FLAG_KEY) == 0 || !fsm_has(fsm, FEATURE_KEPT_KEYS) ||
+        job_options_are_message(job_payload(job).options) ||
         job_pin_end_ms(fsm, job, JOB_CLASS_KEY) <= fsm->core.wall_ms) {
-        return result;
+        return false;
     }
     uint64_t keys = fsm->finished[USAGE_STATE_BYTES][TIER_KEYS] +
-                    fsm->unfinished_keys[USAGE_STATE_BYTES] + result.size;
+                    fsm->unfinished_keys[USAGE_STATE_BYTES] + result_size + blob_cost(job->errors) +
+                    blob_cost(job->history);
     for (size_t i = 0; i < LIMIT_COUNT; i++) {
         uint64_t size = size_of(fsm, &limits[i]);
         if (limits[i].measure != USAGE_STATE_BYTES || size == 0) continue;
         uint64_t target = target_of(fsm, &limits[i], size);
-        if (keys > target + target / 6) return marker; /* Seven eighths of state_max. */
+        if (keys > target + target / 6) return true; /* Seven eighths of state_max. */
     }
-    return result;
+    return false;
+}
+
+struct slice key_limit_shed(struct fsm *fsm, struct job *job, struct slice result)
+{
+    const struct slice marker = slice_text(DROPPED_RESULT);
+    uint64_t dropped = (uint64_t)job->errors_dropped + job->error_count;
+    fsm->worker_bytes -= job_errors_worker_bytes(job);
+    blob_free(&fsm->cow, job->errors);
+    blob_free(&fsm->cow, job->history);
+    job->errors = NULL;
+    job->history = NULL;
+    job->error_count = 0;
+    job->errors_dropped = dropped < UINT32_MAX ? (uint32_t)dropped : UINT32_MAX;
+    return result.size > marker.size ? marker : result;
 }

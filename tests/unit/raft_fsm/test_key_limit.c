@@ -98,6 +98,36 @@ TEST(the_results_of_timed_keys_are_dropped_before_they_stop_other_work)
     fixture_free(fx);
 }
 
+TEST(the_errors_of_timed_keys_are_dropped_before_they_stop_other_work)
+{
+    static char reason[KTH_REASON_MAX + 1];
+    const uint64_t count = 24;
+    struct fsm_options limits;
+    fsm_options_init(&limits);
+    limits.state_bytes_max = (uint64_t)20 * KTH_REASON_MAX;
+    struct fixture *fx = fixture_new(&limits);
+    memset(reason, 'x', KTH_REASON_MAX);
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FEATURE_KEPT_KEYS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    (void)fx_open(fx, 1);
+    for (uint64_t n = 1; n <= count; n++) {
+        assert_int_equal(enqueue_with_key(fx, n, (char)('a' + n)), KTH_OK);
+    }
+    for (uint64_t n = 1; n <= count; n++) {
+        struct finish_item item = {.id = fx_id(n), .token = fx_claim_one(fx, 1, n)};
+        assert_int_equal(fx_fail(fx, n, item.token, reason), KTH_OK);
+        command_encode_complete_late(fx_next(fx), &item, 1);
+        assert_int_equal(fx_apply(fx), KTH_OK);
+        assert_int_equal(fx_state(fx, n), KTH_JOB_COMPLETED);
+    }
+    assert_int_equal(fx_job(fx, 1)->error_count, 1);
+    assert_int_equal(fx_job(fx, count)->error_count, 0);
+    assert_int_equal(fx_job(fx, count)->errors_dropped, 1);
+    assert_int_equal(fx_job(fx, count)->history_count, 0);
+    assert_int_equal(fx_enqueue(fx, 31), KTH_OK);
+    fixture_free(fx);
+}
+
 TEST(no_result_is_dropped_at_level_9)
 {
     fixture_free(complete_backlog(9, 24));
