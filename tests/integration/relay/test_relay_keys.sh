@@ -16,7 +16,8 @@ jobs_from() {
   local n
   for ((n = $1 + 100; n < $1 + 1300; n++)); do echo "$n mail $timed:\"$n\""; done
   echo "$(($1 + 1300)) line $timed:\"$n\",$ordered"
-  for ((n = $1 + 1301; n < $1 + 2400; n++)); do echo "$n line $timed:\"$n\""; done
+  echo "$(($1 + 1301)) other $ordered"
+  for ((n = $1 + 1302; n < $1 + 2400; n++)); do echo "$n line $timed:\"$n\""; done
   echo "$(($1 + 2401)) line $ordered"
   echo "$(($1 + 2402)) mail \"unique_key\":\"untimed-$1\",\"unique_until\":\"done\""
   echo "$(($1 + 2403)) mail \"max_attempts\":3"
@@ -44,6 +45,7 @@ outbox_relay=$!
 for first in 10000 20000; do
   within 30 has $((first + 2403)) || fail "a rejected key delays job $((first + 2403)): $(cat spool.log outbox.log)"
   has $((first + 2402)) || fail 'a rejected key delays a job whose key is not timed'
+  within 30 has $((first + 1301)) || fail 'a rejected ordered job delays the ordered jobs of another queue'
   has $((first + 2401)) && fail 'a job has overtaken the rejected job of its ordered group'
 done
 passed 'rejected keys delay only jobs with timed keys, and the queues of ordered ones'
