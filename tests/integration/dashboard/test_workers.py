@@ -1,7 +1,7 @@
 """Which queues each worker serves, and the warning for a queue that has waiting jobs and no worker."""
 import uuid
 
-from browser import FLEET, BrowserTest, ask
+from browser import FLEET, WAIT_S, BrowserTest, ask
 
 
 def start_worker(name, queues):
@@ -37,6 +37,17 @@ class WorkersTest(BrowserTest):
         self.check("served-queue")
         ask(FLEET, "POST", f"sessions/{session}/quiet")
         self.until_text(warning)
+
+    def test_a_job_says_when_the_lease_of_its_lost_worker_expires(self):
+        session = uuid.uuid4().hex
+        job = ask(FLEET, "POST", "jobs", {"worker": "export", "queue": "exports"})["id"]
+        ask(FLEET, "PUT", "sessions/" + session, {"name": "exporter", "ttl_ms": WAIT_S * 100})
+        self.addCleanup(ask, FLEET, "POST", f"jobs/{job}/cancel")
+        self.addCleanup(ask, FLEET, "DELETE", "sessions/" + session)
+        ask(FLEET, "POST", "jobs/claim", {"queues": ["exports"], "session": session, "number": 1, "lease_ms": 3600000})
+        self.open(FLEET, "jobs/" + job)
+        self.until_text("The job's worker has stopped responding.")
+        self.until_text("The lease expires in")
 
     def test_pooled_sessions_are_shown_as_one_worker(self):
         ask(FLEET, "POST", "jobs", [{"worker": "w", "queue": "polled"}] * 2)
