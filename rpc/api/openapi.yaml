@@ -1346,6 +1346,7 @@ paths:
       summary: List worker sessions
       description: |
         Jobs claimed over HTTP without a session belong to sessions that the node opens. Those sessions are named `http`.
+        An expired session is not listed, even if it still holds leases.
       parameters:
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -1427,8 +1428,8 @@ paths:
         worker can recover the claimed jobs. One heartbeat renews all of the worker's leases. The worker's jobs are requeued as soon as
         the session ends.
 
-        The session expires if no request refers to it for `ttl_ms`. Claims then return 409 `session`, and you must open the session
-        again.
+        The session expires if no request refers to it for `ttl_ms`. While it still holds leases, any request revives it. Otherwise,
+        claims return 409 `session`, and you must open the session again.
 
         Repeat this request every 20 seconds, even while idle, to keep the session alive. The response's `wish` holds any control
         request from an operator. `quiet` means stop claiming jobs, and `stop` means shut down gracefully, as on SIGTERM. If the
@@ -2907,7 +2908,7 @@ components:
         queue: {type: string}
         cause: {type: string, description: 'A name such as `queue_rate` or `no_worker`. The monitoring guide lists them, and releases may add more'}
         message: {type: string, description: The cause as a sentence}
-        until_at_ms: {type: integer, format: int64, description: When the delay ends or the rate limit allows the next start}
+        until_at_ms: {type: integer, format: int64, description: 'When the delay ends, the rate limit allows a start, or a lost worker''s lease expires'}
         job: {$ref: '#/components/schemas/Id', description: 'The job that must finish first or, with `unknown_tasks`, the job that waits'}
     Group:
       description: A group with the rules of its first job
@@ -3079,7 +3080,7 @@ components:
         args: {description: 'The arguments as they were sent, byte for byte'}
         args_text: {type: string}
         args_base64: {type: string, contentEncoding: base64}
-        result: {description: The result that the worker reported}
+        result: {description: 'The result that the worker reported, or `{"kathikon_dropped_result": CAUSE}` if it could not be stored'}
         result_text: {type: string}
         result_base64: {type: string, contentEncoding: base64}
         framework: {type: string, description: '`celery`, `laravel` or `active_job`, if the arguments are an envelope of that framework'}
@@ -3144,7 +3145,7 @@ components:
     JobWithResult:
       allOf: [{$ref: '#/components/schemas/JobFacts'}]
       properties:
-        result: {description: The result that the worker reported}
+        result: {description: 'The result that the worker reported, or `{"kathikon_dropped_result": CAUSE}` if it could not be stored'}
         result_text: {type: string}
         result_base64: {type: string, contentEncoding: base64}
       unevaluatedProperties: false

@@ -30,7 +30,7 @@ RESPONSE_TIMEOUT_MIN, RESPONSE_TIMEOUT_MAX = 1.0, 4.0  # within these bounds, th
 KILL_ROUNDS_MAX = 100  # how many times to look for process groups that started while a session was being killed
 BLOCKED_WARN = 5.0  # warn when the worker has been blocked for this long
 BLOCKED_MAX = 600.0  # fail all jobs when the worker has been blocked for this long
-CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; by then a session with the default lifetime has expired
+CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; without it, the attempts fail when their leases expire
 
 
 class Forwarded(Secret):

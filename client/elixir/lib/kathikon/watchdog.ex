@@ -8,7 +8,7 @@ defmodule Kathikon.Watchdog do
 
   # How long a worker waits for the watchdog VM to start.
   @start_ms 15_000
-  # How long to retry the crash report. After this time, the session has expired anyway.
+  # How long to retry the crash report. Without it, the attempts fail when their leases expire.
   @crash_report_ms 60_000
   # Jobs per request.
   @jobs_max 1000

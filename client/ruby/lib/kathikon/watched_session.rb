@@ -13,7 +13,7 @@ module Kathikon
     REQUEST_TIMEOUT = 4.0 # longest timeout for a request
     BLOCKED_WARNING = 5.0 # warn when the worker has been blocked for this long
     BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
-    # How long to retry the crash report. After this time, a session with the default lifetime has expired.
+    # How long to retry the crash report. Without it, the attempts fail when their leases expire.
     CRASH_REPORT_LIMIT = 60.0
 
     # `control_interval` is the time between polls for a control request (quiet or stop).
