@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
 require "logger"
-require_relative "kathikon/attempt"
-require_relative "kathikon/task"
+require_relative "kathikon/handler/attempt"
+require_relative "kathikon/producer/task"
 
 # Client and worker library for Kathikon, a replicated job queue.
 module Kathikon

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "kathikon"
-require "kathikon/claim_queues"
+require "kathikon/worker/claim_queues"
 require "minitest/autorun"
 require_relative "replace"
 

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "kathikon"
-require "kathikon/child"
+require "kathikon/worker/child"
 require "minitest/autorun"
 require "open3"
 require "timeout"

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require "kathikon/lease_timer"
+require "kathikon/worker/leases"
 require "minitest/autorun"
 
 # Tests when a handler is stopped for a lease that was not renewed, with an injected clock.

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "minitest/autorun"
-require "kathikon/signals"
+require "kathikon/worker/signals"
 
 # Tests which signals count as a second request to stop.
 class TestSignals < Minitest::Test

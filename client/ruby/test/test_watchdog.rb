@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require "kathikon/keeper"
+require "kathikon/watchdog/process"
 require "minitest/autorun"
 require "tmpdir"
 
@@ -88,7 +88,7 @@ class WatchdogTest < Minitest::Test
 
   def test_it_starts_after_a_deploy_has_removed_the_gem
     script = <<~RUBY
-      require "\#{ARGV[0]}/lib/kathikon/watchdog_process"
+      require "\#{ARGV[0]}/lib/kathikon/watchdog/supervisor"
       File.rename("\#{ARGV[0]}/lib", "\#{ARGV[0]}/removed")
       print Kathikon::WatchdogProcess.new([Kathikon::Settings.new(url: "http://127.0.0.1:1")]).listen.keys
     RUBY

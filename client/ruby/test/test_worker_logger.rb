@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "delegate"
-require "kathikon/worker_logger"
+require "kathikon/worker/worker_logger"
 require "stringio"
 require_relative "worker_process"
 

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "json"
-require_relative "text"
+require_relative "base/text"
 
 module Kathikon
   module Testing

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "json"
-require_relative "../outcome"
+require_relative "../handler/outcome"
 
 module Kathikon
   module ActiveJobs

@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
 require "uri"
-require_relative "cluster"
-require_relative "errors"
+require_relative "../errors"
+require_relative "../transport/routing"
 require_relative "text"
 
 module Kathikon

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "errors"
+require_relative "../errors"
 
 module Kathikon
   # The text of settings, which the node, the CLI and all packages read alike. Errors never show a value,

@@ -1,10 +1,10 @@
 # frozen_string_literal: true
 
-require_relative "commit"
-require_relative "reporter"
+require_relative "../base/logs"
+require_relative "../transport/transport"
+require_relative "../worker/reporter"
 require_relative "results"
-require_relative "transport"
-require_relative "warnings"
+require_relative "transactions"
 
 module Kathikon
   # A job's checkpoint, as one attempt sees it. The checkpoint is loaded on first use, and is then cached.

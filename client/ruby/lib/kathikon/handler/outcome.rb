@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
-require_relative "errors"
+require_relative "../errors"
+require_relative "../transport/transport"
 require_relative "results"
-require_relative "transport"
 
 module Kathikon
   # Signals an unsuccessful attempt that has no local exception, such as a failure in a child
@@ -29,6 +29,7 @@ module Kathikon
     RESULT_BYTES = 65_536 # largest result that the cluster accepts
     CAUSES_MAX = 5 # causes in a failure reason
     CAUSE_BYTES = 512 # longest description of one cause
+    PACKAGE = File.dirname(__dir__) # stack frames from this directory are hidden
     NO_RESULT = ["complete", {}.freeze].freeze
     CONTROL_FLOW = [Retry, Snooze, Discard, Unknown, Stopped].freeze # control flow, not errors
     # An enumerator cannot fail its job, because `each_slice` with a block also returns one after it has done the work.
@@ -133,7 +134,7 @@ module Kathikon
     end
 
     def frames_of(error)
-      error.backtrace.to_a.reject { |frame| frame.start_with?(__dir__) }.first(100).map { |frame| cut(frame) }
+      error.backtrace.to_a.reject { |frame| frame.start_with?(PACKAGE) }.first(100).map { |frame| cut(frame) }
     rescue Exception
       []
     end

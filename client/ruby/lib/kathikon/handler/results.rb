@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "errors"
+require_relative "../errors"
 
 module Kathikon
   # The outcome of one job. `error` is the last failure reason, or nil if the job completed.

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "monitor"
-require_relative "attempt"
+require_relative "../handler/attempt"
 require_relative "job"
 
 module Kathikon

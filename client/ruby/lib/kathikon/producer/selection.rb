@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
-require_relative "errors"
-require_relative "results"
-require_relative "settings"
+require_relative "../base/settings"
+require_relative "../errors"
+require_relative "../handler/results"
 
 module Kathikon
   # The states of the jobs that wait to run.

@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
+require_relative "../handler/trace"
+require_relative "../transport/transport"
 require_relative "job"
-require_relative "tracing"
-require_relative "transport"
 require_relative "validation"
 
 module Kathikon

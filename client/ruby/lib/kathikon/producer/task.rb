@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "../handler/forks"
 require_relative "client"
-require_relative "forks"
 
 module Kathikon
   # Include this module to define a task, which is a kind of job. Workers call `perform` with the

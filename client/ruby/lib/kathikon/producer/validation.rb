@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "transport"
+require_relative "../transport/transport"
 
 module Kathikon
   # The cluster's rules for a new job. Only the spool applies them, because a node checks every other

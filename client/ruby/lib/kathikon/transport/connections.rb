@@ -1,9 +1,9 @@
 # frozen_string_literal: true
 
 require_relative "dialer"
-require_relative "http"
+require_relative "http1"
 require_relative "resolver"
-require_relative "try_timer"
+require_relative "silence"
 
 module Kathikon
   # A pool of keep-alive connections to one node. It is thread-safe, and a forked process opens new

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "http"
+require_relative "http1"
 
 module Kathikon
   # Opens one TCP connection to a host that may have several addresses. As in Happy Eyeballs

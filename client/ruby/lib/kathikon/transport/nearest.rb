@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "endpoint"
+require_relative "connections"
 
 module Kathikon
   # Latency-based node selection. While a client is in use, it times its nodes in the background, and

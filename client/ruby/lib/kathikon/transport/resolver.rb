@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "http"
+require_relative "http1"
 
 module Kathikon
   # Resolves a node's host name. Lookups run in a background thread, because Ruby 3.1 cannot interrupt

@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
-require_relative "endpoint"
+require_relative "../base/tls"
+require_relative "connections"
 require_relative "nearest"
-require_relative "tls"
 
 module Kathikon
   # What a client knows about its cluster: the connections to the nodes, the node to try first, and

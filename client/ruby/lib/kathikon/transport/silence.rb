@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "http"
+require_relative "http1"
 
 module Kathikon
   # Decides how long one try of a request waits for its node. The try ends at its timeout, or as soon

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "settings"
+require_relative "../base/settings"
 
 module Kathikon
   JSON_DEPTH_MAX = 100 # the nesting limit of Ruby's JSON generator

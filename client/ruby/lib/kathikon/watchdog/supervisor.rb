@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 require "rbconfig"
-require_relative "transport"
+require_relative "../transport/transport"
 
 module Kathikon
   # The worker's handle on the watchdog process. It starts the process, and restarts the process if
@@ -25,7 +25,7 @@ module Kathikon
 
     # The watchdog's program is read now, because a deploy may replace or remove the gem before a
     # watchdog starts.
-    SOURCES = add_source(File.expand_path("keeper.rb", __dir__), {}).to_a.freeze
+    SOURCES = add_source(File.expand_path("process.rb", __dir__), {}).to_a.freeze
 
     # `pools` has the Settings of each pool.
     def initialize(pools)

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "transport"
+require_relative "../transport/transport"
 
 module Kathikon
   # The part of the watchdog process that renews one pool's leases and reports its crash.

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
-require_relative "keeper"
-require_relative "outcome"
+require_relative "../handler/outcome"
+require_relative "../watchdog/process"
 require_relative "signals"
 
 module Kathikon

@@ -1,8 +1,8 @@
 # frozen_string_literal: true
 
-require_relative "health_file"
+require_relative "../watchdog/supervisor"
+require_relative "health"
 require_relative "pool"
-require_relative "watchdog_process"
 
 module Kathikon
   # One run of a worker. It starts and stops the worker's pools together, and owns what they share: the

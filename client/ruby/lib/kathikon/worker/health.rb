@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "errors"
+require_relative "../errors"
 
 module Kathikon
   # A file whose existence and age tell a readiness or liveness probe that the worker is running.

@@ -3,17 +3,17 @@
 require "monitor"
 # Load OpenSSL now, because autoloading it could happen while a claim is being interrupted.
 require "openssl"
-require_relative "attempt"
+require_relative "../base/logs"
+require_relative "../handler/attempt"
+require_relative "../producer/task"
 require_relative "child"
 require_relative "claim_queues"
 require_relative "claims"
-require_relative "lease_timer"
+require_relative "executors"
+require_relative "leases"
 require_relative "prefetch"
 require_relative "reporter"
 require_relative "session"
-require_relative "slots"
-require_relative "task"
-require_relative "warnings"
 
 module Kathikon
   # One session of a worker, with its queues and slots. It claims jobs, runs them and reports their

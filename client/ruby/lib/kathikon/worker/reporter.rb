@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "outcome"
+require_relative "../handler/outcome"
 
 module Kathikon
   # Reports the outcomes and the progress of a worker's jobs. Completions and releases that are ready

@@ -1,6 +1,6 @@
 # frozen_string_literal: true
 
-require_relative "text"
+require_relative "../base/text"
 
 module Kathikon
   # The settings of a worker's sessions. Internal to the package.

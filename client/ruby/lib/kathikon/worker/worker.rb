@@ -1,12 +1,11 @@
 # frozen_string_literal: true
 
-require_relative "../kathikon"
+require_relative "../handler/forks"
+require_relative "../handler/trace"
 require_relative "child"
 require_relative "engine"
-require_relative "forks"
-require_relative "pool_plan"
+require_relative "plan"
 require_relative "signals"
-require_relative "tracing"
 
 module Kathikon
   # Claims and runs jobs for all tasks that this program defines. Options:
