@@ -49,6 +49,8 @@ current)
   omitted+='|^(session, short lifetime|pools, a client per queue|a handled exception|step, handled |stop swallowed, )'
   omitted+='|^(stop replaced, (one|last) attempt|around, presumed loss|transaction, (outage|ignored cancel)|checkpoint, unmarked$)'
   omitted+='|^(step, (rollback|failed commit|failure after commit)|an unmarked step runs again)'
+  # These rows expect that a worker releases the jobs of an unreadable claim at once, and then claims them singly.
+  omitted+='|^a (claim|job) unreadable'
   for file in "$suite"/*rows.json; do
     jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not) | if .steps[-1][-1] == "release 0.5" then .steps |= .[:-2] else . end)' \
       "$file" >"$scratch/rows" || fail "cannot read $file"

@@ -86,7 +86,7 @@ class PoolRun(Run):
                 await expect("the rejection is logged", True, is_rejection_logged)
             case "no session":
                 if await self.session(worker):
-                    raise AssertionError("a poll for control requests has recreated the session")
+                    raise AssertionError("the worker has recreated its session")
             case "one job waits":
                 if (states := sorted([(await self.record(*job))["state"] for job in self.jobs])) != ["available", "executing"]:
                     raise AssertionError(f"the jobs are {states}")

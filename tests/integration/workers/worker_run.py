@@ -104,7 +104,8 @@ class Run:
 
     async def enqueue(self, name, **more):
         node, queue = self.place(name)
-        job = {"worker": name.partition("@")[0], "queue": queue, "args_text": self.row.get("args_text", "{}"),
+        args = self.row.get("args_text", {})
+        job = {"worker": name.partition("@")[0], "queue": queue, "args_text": args if isinstance(args, str) else args.get(name, "{}"),
                "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch, **more}
         return (await node.call("POST", "/v1/jobs", job))["id"]
 
@@ -298,6 +299,8 @@ class Run:
             return "the proxy refused no request"
         if "sees" in self.row and self.row["sees"] not in proxy.seen:
             return f"the proxy saw no {self.row['sees']}"
+        if self.row.get("never") in proxy.seen:
+            return f"the proxy saw a {self.row['never']}"
         if "exit" in self.row:
             wanted = None if self.row["exit"] == "none" else self.row["exit"]
 
