@@ -120,7 +120,7 @@ func (r *Running) hasReceivedStop() bool {
 
 // watchStep returns the context for a step, and a function that reports whether a stop has cut the step short.
 func (r *Running) watchStep(ctx context.Context) (context.Context, func() bool) {
-	if r.engine == nil || r.stopReason() != "" && ctx.Value(cleanupKey{}) != nil {
+	if r.pool == nil || r.stopReason() != "" && ctx.Value(cleanupKey{}) != nil {
 		return ctx, func() bool { return false }
 	}
 	own, uses := watch(ctx, nil), r.uses.Load()

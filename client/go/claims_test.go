@@ -40,9 +40,9 @@ func TestOnlyDeliveredExtraJobsMakePrefetchingAmple(t *testing.T) {
 }
 
 func TestPrefetchedJobsLeaveReservedSlotsToTheJobsOfAnOpenClaim(t *testing.T) {
-	e := &engine{Worker: &Worker{}, claims: claims{reserved: 2}, busy: 1}
-	e.Concurrency, e.prefetch.buffer = 3, []*Running{{since: time.Now().Add(time.Hour)}}
-	if e.startPrefetched(); len(e.prefetch.buffer) != 1 {
+	p := &pool{Worker: &Worker{}, claims: claims{reserved: 2}, busy: 1}
+	p.Concurrency, p.prefetch.buffer = 3, []*Running{{since: time.Now().Add(time.Hour)}}
+	if p.startPrefetched(); len(p.prefetch.buffer) != 1 {
 		t.Error("the prefetched job has started")
 	}
 }

@@ -12,20 +12,20 @@ func (r *Running) lease() time.Duration { return time.Duration(r.LeaseMS) * time
 
 // stopExpired waits for a moment, and stops the handlers whose leases have expired without a renewal. Their
 // outcomes are still reported, because the cluster rejects an outcome if the lease is really lost.
-func (e *engine) stopExpired() error {
-	sleep(e.lifetime, leaseCheckInterval)
+func (p *pool) stopExpired() error {
+	sleep(p.lifetime, leaseCheckInterval)
 	var stopped []string
-	e.mu.Lock()
-	for _, one := range e.held {
+	p.mu.Lock()
+	for _, one := range p.held {
 		limit := one.lease() + leaseMargin
-		if time.Since(e.lastHeartbeat) > limit && time.Since(one.claimSent) > limit && !one.mayBeOver.Swap(true) {
+		if time.Since(p.lastHeartbeat) > limit && time.Since(one.claimSent) > limit && !one.mayBeOver.Swap(true) {
 			one.stop("lost")
 			stopped = append(stopped, one.ID)
 		}
 	}
-	e.mu.Unlock()
+	p.mu.Unlock()
 	for _, id := range stopped {
-		go e.log.Warn("kathikon: stopping a job, because no node responded before the lease expired", "job", id) // a logger can be slow
+		go p.log.Warn("kathikon: stopping a job, because no node responded before the lease expired", "job", id) // a logger can be slow
 	}
 	return nil
 }

@@ -13,9 +13,9 @@ import (
 
 const maxPools = 64
 
-// pools validates the worker and divides it into pools. A pool is a copy of the worker with one
+// plan validates the worker and divides it into pools. A pool's plan is a copy of the worker with one
 // client, the queues that share its slots, and the number of those slots.
-func (w *Worker) pools(settings environment) (pools []*Worker, err error) {
+func (w *Worker) plan(settings environment) (pools []*Worker, err error) {
 	queues := w.queues()
 	if err = w.validate(queues); err != nil {
 		return nil, err
@@ -40,36 +40,36 @@ func (w *Worker) pools(settings environment) (pools []*Worker, err error) {
 			if client == nil {
 				return nil, invalid("client", "the worker needs a client for the queue %s", name)
 			}
-			pool := shared[client]
-			if pool == nil || isSeparate {
+			plan := shared[client]
+			if plan == nil || isSeparate {
 				own := *w
 				own.environment = settings
 				own.client, own.Queues, own.Concurrency = client, nil, or(slots, w.Concurrency)
-				pool, pools = &own, append(pools, &own)
+				plan, pools = &own, append(pools, &own)
 			}
 			if isExclusive {
-				pool.exclusive = append(pool.exclusive, name)
+				plan.exclusive = append(plan.exclusive, name)
 			}
 			if isUnnamed && client != w.client {
-				pool.optional = append(pool.optional, name)
+				plan.optional = append(plan.optional, name)
 			} else {
-				required[pool] = true
+				required[plan] = true
 			}
-			if pool.Queues = append(pool.Queues, queue); !isSeparate {
-				shared[client] = pool
+			if plan.Queues = append(plan.Queues, queue); !isSeparate {
+				shared[client] = plan
 			}
 		}
 	}
 	if len(required) > maxPools {
 		return nil, invalid("QueueConcurrency", "the queues and clients need %d pools, but the limit is %d; use several workers", len(pools), maxPools)
 	}
-	for _, pool := range pools {
-		if len(pool.Queues) > maxClaimQueues {
-			return nil, invalid("Queues", "the worker has %d queues, but the limit is %d; split them between several workers", len(pool.Queues), maxClaimQueues)
+	for _, plan := range pools {
+		if len(plan.Queues) > maxClaimQueues {
+			return nil, invalid("Queues", "the worker has %d queues, but the limit is %d; split them between several workers", len(plan.Queues), maxClaimQueues)
 		}
-		if len(w.Queues) == 0 && len(pool.Queues) > 1 && !hasWeights(pool.Queues) {
-			for i := range pool.Queues {
-				pool.Queues[i] += "=1"
+		if len(w.Queues) == 0 && len(plan.Queues) > 1 && !hasWeights(plan.Queues) {
+			for i := range plan.Queues {
+				plan.Queues[i] += "=1"
 			}
 		}
 	}
@@ -156,35 +156,35 @@ next:
 }
 
 // dropQueues stops serving the selected queues. The caller must hold the lock.
-func (e *engine) dropQueues(isDropped func(name string) bool) {
+func (p *pool) dropQueues(isDropped func(name string) bool) {
 	var kept []string
-	for _, queue := range e.Queues {
+	for _, queue := range p.Queues {
 		if name, _, _ := strings.Cut(queue, "="); !isDropped(name) {
 			kept = append(kept, queue)
 		}
 	}
-	if e.Queues = kept; len(kept) == 0 {
-		e.goQuiet()
+	if p.Queues = kept; len(kept) == 0 {
+		p.goQuiet()
 	}
 }
 
 // dropForbidden stops serving an optional queue for which the cluster has rejected a claim, so that the
 // pool's other queues are still served. It reports whether it did so.
-func (e *engine) dropForbidden(err error) (hasDropped bool) {
+func (p *pool) dropForbidden(err error) (hasDropped bool) {
 	var apiErr *Error
 	if !errors.As(err, &apiErr) || apiErr.Status != http.StatusForbidden {
 		return false
 	}
-	for _, optional := range e.optional {
+	for _, optional := range p.optional {
 		if !strings.Contains(apiErr.Detail, "queue '"+optional+"'") {
 			continue
 		}
-		e.set(func() {
-			count := len(e.Queues)
-			e.dropQueues(func(name string) bool { return name == optional && count > 1 })
-			hasDropped = len(e.Queues) < count
+		p.set(func() {
+			count := len(p.Queues)
+			p.dropQueues(func(name string) bool { return name == optional && count > 1 })
+			hasDropped = len(p.Queues) < count
 		})
-		e.warnEvery("not serving the queue "+optional, time.Minute, err)
+		p.warnEvery("not serving the queue "+optional, time.Minute, err)
 	}
 	return hasDropped
 }
@@ -257,12 +257,12 @@ func (w *Worker) validate(queues []string) error {
 }
 
 // logQueues logs how the pool chooses between its queues, if it has several.
-func (e *engine) logQueues() {
+func (p *pool) logQueues() {
 	rule := "in strict order"
-	if hasWeights(e.Queues) {
+	if hasWeights(p.Queues) {
 		rule = "by weight"
 	}
-	if len(e.Queues) > 1 {
-		e.log.Info("kathikon: serving queues "+rule, "queues", strings.Join(e.Queues, ","))
+	if len(p.Queues) > 1 {
+		p.log.Info("kathikon: serving queues "+rule, "queues", strings.Join(p.Queues, ","))
 	}
 }

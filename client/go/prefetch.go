@@ -13,7 +13,7 @@ const (
 
 // prefetcher holds the claimed jobs that wait for a slot, and decides how many to claim. The worker
 // claims only when a slot is free, so the buffer never holds more than one response, whose size the
-// node limits. The engine's lock guards all fields.
+// node limits. The pool's lock guards all fields.
 type prefetcher struct {
 	limit    int
 	target   int           // number of extra jobs for the next claim
@@ -42,37 +42,37 @@ func (p *prefetcher) noteClaim(extra int, isFull bool, concurrency int) {
 
 // startPrefetched fills the unreserved slots from the buffer, or releases the buffer's jobs if they must
 // not start anymore. The caller must hold the lock.
-func (e *engine) startPrefetched() {
-	p := &e.prefetch
-	if len(p.buffer) > 0 && (e.quiet || e.stopping || time.Since(p.buffer[0].since) >= maxBufferWait) {
-		e.releasePrefetched()
+func (p *pool) startPrefetched() {
+	f := &p.prefetch
+	if len(f.buffer) > 0 && (p.quiet || p.stopping || time.Since(f.buffer[0].since) >= maxBufferWait) {
+		p.releasePrefetched()
 	}
-	for len(p.buffer) > 0 && e.busy+e.claims.reserved < e.Concurrency {
-		next := p.buffer[0]
-		p.buffer[0], p.buffer = nil, p.buffer[1:]
+	for len(f.buffer) > 0 && p.busy+p.claims.reserved < p.Concurrency {
+		next := f.buffer[0]
+		f.buffer[0], f.buffer = nil, f.buffer[1:]
 		if next.stopReason() != "" {
-			go e.giveBack(next)
+			go p.giveBack(next)
 		} else {
-			e.busy++
-			go e.job(next, false)
+			p.busy++
+			go p.job(next, false)
 		}
 	}
 }
 
 // releasePrefetched gives all unstarted jobs back, and makes prefetching start again from 0. The
 // caller must hold the lock.
-func (e *engine) releasePrefetched() {
-	for _, one := range e.prefetch.buffer {
-		go e.giveBack(one)
+func (p *pool) releasePrefetched() {
+	for _, one := range p.prefetch.buffer {
+		go p.giveBack(one)
 	}
-	e.prefetch.buffer, e.prefetch.target, e.prefetch.meanTime = nil, 0, 0
+	p.prefetch.buffer, p.prefetch.target, p.prefetch.meanTime = nil, 0, 0
 }
 
 // giveBack releases an unstarted job, which costs no attempt, or confirms its cancellation.
-func (e *engine) giveBack(r *Running) {
+func (p *pool) giveBack(r *Running) {
 	ending := &outcome{verb: "release"}
 	if r.stopReason() == "cancelled" {
 		ending = failure(errors.New("the job was cancelled before it started"), "cancelled")
 	}
-	e.finish(r, ending)
+	p.finish(r, ending)
 }

@@ -20,25 +20,25 @@ type progress struct {
 // never blocks or fails. The worker sends the latest update in the background.
 func (r *Running) Progress(percent int, note string) {
 	update := &fields{"token": r.Token, "percent": clamp(percent, 0, 100), "note": truncate(note, 255)}
-	if r.progress.unsent.Swap(update) == nil && r.engine != nil {
-		time.AfterFunc(progressDelay, func() { r.engine.sendProgress(r, false) })
+	if r.progress.unsent.Swap(update) == nil && r.pool != nil {
+		time.AfterFunc(progressDelay, func() { r.pool.sendProgress(r, false) })
 	}
 }
 
 // sendProgress sends the job's latest update, if there is one. After a call with isLast, further
 // calls send nothing.
-func (e *engine) sendProgress(r *Running, isLast bool) {
-	p := &r.progress
-	p.sending.Lock()
-	defer p.sending.Unlock()
-	if p.isOver {
+func (p *pool) sendProgress(r *Running, isLast bool) {
+	g := &r.progress
+	g.sending.Lock()
+	defer g.sending.Unlock()
+	if g.isOver {
 		return
 	}
-	p.isOver = isLast
-	if update := p.unsent.Swap(nil); update != nil {
+	g.isOver = isLast
+	if update := g.unsent.Swap(nil); update != nil {
 		post := request{method: http.MethodPost, path: jobPath(r.ID, "/progress"), body: update, timeout: bestEffortTimeout}
-		if err := e.client.call(e.lifetime, post, nil); err != nil {
-			e.log.Info("kathikon: progress was not stored", "job", r.ID, "error", err)
+		if err := p.client.call(p.lifetime, post, nil); err != nil {
+			p.log.Info("kathikon: progress was not stored", "job", r.ID, "error", err)
 		}
 	}
 }

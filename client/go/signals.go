@@ -12,7 +12,7 @@ import (
 // copyTime is the time within which npm forwards its copy of a signal.
 const copyTime = 250 * time.Millisecond
 
-// runningWorkers has each *coordinator of this process as a key, so that a signal can shut the workers
+// runningWorkers has each *engine of this process as a key, so that a signal can shut the workers
 // down together.
 var runningWorkers sync.Map
 
@@ -34,7 +34,7 @@ func stopOnSignals() (*atomic.Bool, func()) {
 			// Closing a terminal can send SIGHUP more than once.
 			skipsGrace := isSignalled.Swap(true) && one != syscall.SIGHUP
 			runningWorkers.Range(func(key, _ any) bool {
-				key.(*coordinator).setAll(func(e *engine) { e.stopping, e.forced = true, e.forced || skipsGrace })
+				key.(*engine).setAll(func(p *pool) { p.stopping, p.forced = true, p.forced || skipsGrace })
 				return true
 			})
 		}
@@ -57,9 +57,9 @@ func isCopy(one os.Signal, firstAt map[os.Signal]time.Time, now time.Time) bool 
 func waitForWorkers() {
 	var running []chan struct{}
 	runningWorkers.Range(func(key, _ any) bool {
-		c := key.(*coordinator)
-		c.stop(nil)
-		running = append(running, c.finished)
+		e := key.(*engine)
+		e.stop(nil)
+		running = append(running, e.finished)
 		return true
 	})
 	for _, finished := range running {

@@ -165,9 +165,9 @@ func (r *Running) Run(program *exec.Cmd) error {
 	}
 	group := program.Process.Pid
 	kill := func() { _ = syscall.Kill(-group, syscall.SIGKILL) }
-	if r.engine != nil {
-		r.engine.coordinator.watchdog.update(func(state *watchdogState) { state.Groups[group] = true })
-		defer r.engine.coordinator.watchdog.update(func(state *watchdogState) { delete(state.Groups, group) })
+	if r.pool != nil {
+		r.pool.engine.watchdog.update(func(state *watchdogState) { state.Groups[group] = true })
+		defer r.pool.engine.watchdog.update(func(state *watchdogState) { delete(state.Groups, group) })
 	}
 	over, end := context.WithCancel(r.ctx)
 	defer end()

@@ -96,14 +96,14 @@ func NewWorker(client *Client, config WorkerConfig) *Worker {
 // the worker has no handlers, if a handler or setting is invalid, or if more handlers than it has slots are still
 // running after their time limit.
 func (w *Worker) Run(ctx context.Context) error {
-	c, err := newCoordinator(ctx, w, true)
+	e, err := newEngine(ctx, w, true)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() { <-ctx.Done(); c.stop(nil) }()
-	return c.run()
+	go func() { <-ctx.Done(); e.stop(nil) }()
+	return e.run()
 }
 
 // Main runs the worker as a standalone program. It shuts down gracefully on SIGTERM, SIGINT, SIGHUP
@@ -112,11 +112,11 @@ func (w *Worker) Run(ctx context.Context) error {
 // rejects it, or on any error that [Worker.Run] would return, the process exits with code 1. Once Main
 // has returned, the signals have their previous effect again.
 func (w *Worker) Main() {
-	c, err := newCoordinator(context.Background(), w, false)
+	e, err := newEngine(context.Background(), w, false)
 	isSignalled, restoreSignals := stopOnSignals()
 	defer restoreSignals()
 	if err == nil {
-		err = c.run()
+		err = e.run()
 	}
 	if isSignalled.Load() {
 		waitForWorkers()

@@ -9,8 +9,8 @@ defmodule Kathikon do
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
   import Kathikon.Options, only: [client!: 2]
-  alias Kathikon.{Batch, Checkpoint, Coordinator, Enqueue, Error, Job, JSON, Options}
-  alias Kathikon.{Results, Routing, Settings, Shutdown, Subprocess, Transport, Wait}
+  alias Kathikon.{Batch, Checkpoint, Engine, Enqueue, Error, Job, JSON, Options}
+  alias Kathikon.{Results, Routing, Settings, Signals, Subprocess, Transport, Wait}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
@@ -268,10 +268,8 @@ defmodule Kathikon do
   @spec request(String.t(), String.t(), term(), keyword()) :: {:ok, term()} | error()
   def request(method, path, body \\ nil, opts \\ []), do: call(opts, method, path, body)
 
-  defp call(opts, method, path, body \\ nil) do
-    headers = if method == "POST", do: [{"Idempotency-Key", Job.new_id()}], else: []
-    Transport.call(client!(opts, [:query]), method, path, body, headers: headers, query: opts[:query])
-  end
+  defp call(opts, method, path, body \\ nil),
+    do: Transport.request(client!(opts, [:query]), method, path, body, opts[:query])
 
   # Returns the client that a call names, or nil, after checking that its other options are in `known`.
   defp given_client(opts, known), do: Options.validate!(opts, known ++ [:client])[:client]
@@ -294,7 +292,7 @@ defmodule Kathikon do
   def progress(%Job{lease: lease}, percent, note \\ "") do
     percent = if is_number(percent), do: percent |> trunc() |> max(0) |> min(100), else: percent
     progress = %{percent: percent, note: JSON.valid(note, 255)}
-    with %{engine: engine, token: token} <- lease, do: send(engine, {:progress, token, progress})
+    with %{pool: pool, token: token} <- lease, do: send(pool, {:progress, token, progress})
     :ok
   end
 
@@ -304,7 +302,7 @@ defmodule Kathikon do
   period ends.
   """
   @spec stopping?(Job.t()) :: boolean()
-  def stopping?(%Job{lease: %{stopping: flag}}), do: Shutdown.announced?() or :atomics.get(flag, 1) == 1
+  def stopping?(%Job{lease: %{stopping: flag}}), do: Signals.announced?() or :atomics.get(flag, 1) == 1
   def stopping?(%Job{}), do: false
 
   @doc """
@@ -389,7 +387,7 @@ defmodule Kathikon do
     # The worker is :transient so that it is not restarted after an operator stops it.
     %{
       id: {Kathikon, settings[:who].name},
-      start: {Coordinator, :start_link, [settings]},
+      start: {Engine, :start_link, [settings]},
       restart: :transient,
       shutdown: settings[:grace_ms] + 5000
     }
@@ -403,7 +401,7 @@ defmodule Kathikon do
   @spec run(keyword()) :: :ok
   def run(options) do
     settings = Settings.new!(options)
-    lasts = Kathikon.WorkerPools.spans_clusters?(settings[:pools])
+    lasts = Kathikon.Plan.spans_clusters?(settings[:pools])
     spec = %{spec(Keyword.put(settings, :lasts, lasts)) | restart: :temporary, id: make_ref()}
     {:ok, worker} = Supervisor.start_child(Kathikon.Supervisor, spec)
     # Leave SIGHUP ignored if it was ignored at startup, as with nohup. SIGHUP is the lowest bit of

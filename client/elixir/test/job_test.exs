@@ -140,7 +140,7 @@ defmodule JobTest do
 
   test "progress becomes a whole percentage" do
     for {given, sent} <- [{100 / 3, 33}, {-1, 0}, {101, 100}] do
-      Kathikon.progress(%Job{lease: %{engine: self(), token: "1"}}, given)
+      Kathikon.progress(%Job{lease: %{pool: self(), token: "1"}}, given)
       assert_received {:progress, "1", %{percent: ^sent}}
     end
   end

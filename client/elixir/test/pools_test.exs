@@ -40,14 +40,14 @@ end
 defmodule PoolsTest do
   # Tests the parts of pools, routing and the final-failure hook that the conformance rows cannot express.
   use ExUnit.Case, async: false
-  alias Kathikon.{Admin, Client, Job, Jobs, Routing, Spool, Testing, WorkerPools}
+  alias Kathikon.{Admin, Client, Job, Jobs, Plan, Routing, Spool, Testing}
 
   setup do
     :persistent_term.put(Doomed, self())
   end
 
   defp pools(options) do
-    Enum.sort(for pool <- WorkerPools.plan!(options), do: {pool[:queues], pool[:concurrency], !!pool[:client].bound})
+    Enum.sort(for pool <- Plan.plan!(options), do: {pool[:queues], pool[:concurrency], !!pool[:client].bound})
   end
 
   test "each named queue and each client gets a pool, and the other queues keep their rule" do
@@ -72,16 +72,16 @@ defmodule PoolsTest do
     servers = :ets.new(:servers, [:public])
     [first, second] = for host <- ~w(one two), do: Client.new(url: "http://#{host}.invalid")
     for client <- [first, second], do: Kathikon.Nodes.put({:cluster, client.nodes}, "1111111111111111")
-    for _ <- 1..2, do: assert(WorkerPools.assign(servers, first, "a=1"))
-    other = Task.async(fn -> Enum.filter(~w(a b), &WorkerPools.assign(servers, second, &1)) end)
+    for _ <- 1..2, do: assert(Plan.assign(servers, first, "a=1"))
+    other = Task.async(fn -> Enum.filter(~w(a b), &Plan.assign(servers, second, &1)) end)
     assert Task.await(other, :infinity) == ["b"]
   end
 
   test "a task's pool gives up a forbidden queue only if no task names it" do
-    pool = Enum.find(WorkerPools.plan!(workers: [Charge], queues: [:urgent, :charges]), & &1[:client].bound)
+    pool = Enum.find(Plan.plan!(workers: [Charge], queues: [:urgent, :charges]), & &1[:client].bound)
     rejection = &%Kathikon.Error{status: 403, message: "user 'u' may not claim from queue '#{&1}'"}
-    assert WorkerPools.forbidden(pool[:queues], pool[:optional], rejection.("urgent")) == "urgent"
-    refute WorkerPools.forbidden(pool[:queues], pool[:optional], rejection.("charges"))
+    assert Plan.forbidden(pool[:queues], pool[:optional], rejection.("urgent")) == "urgent"
+    refute Plan.forbidden(pool[:queues], pool[:optional], rejection.("charges"))
   end
 
   test "invalid pools and health files are rejected" do

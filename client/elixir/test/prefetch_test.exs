@@ -1,6 +1,6 @@
 defmodule PrefetchTest do
   use ExUnit.Case, async: true
-  alias Kathikon.{Client, Engine, Job, Prefetch}
+  alias Kathikon.{Client, Job, Pool, Prefetch}
 
   defp full_claim(p), do: Prefetch.claimed(p, List.duplicate("1", p.count), true)
   defp counts(p), do: p |> Stream.iterate(&full_claim/1) |> Enum.take(6) |> Enum.map(& &1.count)
@@ -22,13 +22,13 @@ defmodule PrefetchTest do
     client = Client.new()
     held = Map.new(~w(cancelled lost kept), &{&1, %{job: %Job{id: Job.new_id()}, lease_ms: 60_000, since: 0, until: 0}})
     prefetch = Prefetch.claimed(after_handler(10), Map.keys(held), true)
-    engine = %Engine{client: client, held: held, prefetch: prefetch, tasks: %{{:heartbeat, 1} => self()}}
-    engine = %{engine | stopping: :atomics.new(1, [])}
+    pool = %Pool{client: client, held: held, prefetch: prefetch, tasks: %{{:heartbeat, 1} => self()}}
+    pool = %{pool | stopping: :atomics.new(1, [])}
     jobs = [%{"token" => "cancelled", "cancel_requested" => true}, %{"token" => "kept", "cancel_requested" => false}]
 
-    {:noreply, engine} = Engine.handle_info({:done, {:heartbeat, 1}, self(), {:ok, %{"jobs" => jobs}}}, engine)
-    assert engine.prefetch.tokens == ["kept"]
-    assert [{_, "lost", {:release, _}}] = engine.reporter.waiting
+    {:noreply, pool} = Pool.handle_info({:done, {:heartbeat, 1}, self(), {:ok, %{"jobs" => jobs}}}, pool)
+    assert pool.prefetch.tokens == ["kept"]
+    assert [{_, "lost", {:release, _}}] = pool.reporter.waiting
     assert_receive {:done, {:report, "cancelled"}, _, _}
   end
 end

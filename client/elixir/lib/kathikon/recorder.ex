@@ -18,7 +18,8 @@ defmodule Kathikon.Recorder do
     {:ok, recorder} = Agent.start_link(fn -> %__MODULE__{} end)
 
     try do
-      Context.bind(:recorder, recorder, fn -> function.(recorder) end)
+      fake = &respond(recorder, &1, &2, &3)
+      Context.bind(:transport, fake, fn -> Context.bind(:recorder, recorder, fn -> function.(recorder) end) end)
     after
       Process.unlink(recorder)
       Agent.stop(recorder)
@@ -49,14 +50,13 @@ defmodule Kathikon.Recorder do
 
   # ---- Requests ----
 
-  @spec respond(pid(), String.t(), String.t(), term()) :: {:ok, map()} | {:error, Error.t()}
-  def respond(recorder, "POST", "/v1/jobs", body) do
+  defp respond(recorder, "POST", "/v1/jobs", body) do
     lines = with {_, text} <- body, do: String.split(text, "\n"), else: (_ -> [JSON.encode!(body)])
     jobs = Enum.map(lines, &Job.from_request(decode(&1)))
     Agent.get_and_update(recorder, &insert(&1, jobs), :infinity)
   end
 
-  def respond(recorder, "POST", "/v1/batches", body) do
+  defp respond(recorder, "POST", "/v1/batches", body) do
     batch = Map.put_new(decode(JSON.encode!(body)), "id", Job.new_id())
     callback = batch["job"] && Job.from_request(batch["job"])
     batch = Map.merge(batch, %{"state" => "open", "callback" => callback, "job_id" => callback && callback.id})
@@ -64,10 +64,10 @@ defmodule Kathikon.Recorder do
     {:ok, Map.take(state(recorder).batches[batch["id"]], ["id", "state", "job_id"])}
   end
 
-  def respond(_, "POST", "/v1/jobs/cancel", %{dry: true}),
+  defp respond(_, "POST", "/v1/jobs/cancel", %{dry: true}),
     do: raise("counting jobs needs a real response; use Kathikon.Testing.node/1")
 
-  def respond(recorder, method, path, body) do
+  defp respond(recorder, method, path, body) do
     %{batches: batches, checkpoints: checkpoints} = state(recorder)
 
     case {method, String.split(path, "/")} do
@@ -222,7 +222,7 @@ defmodule Kathikon.Recorder do
   # The agent represents the attempt, whose steps are forgotten when the agent stops.
   defp perform(job, upstream, around) do
     {:ok, attempt} = Agent.start_link(fn -> nil end)
-    lease = %{batch: job.options[:batch], upstream: upstream, attempt: attempt, recorder: current()}
+    lease = %{batch: job.options[:batch], upstream: upstream, attempt: attempt, fake: Context.get(:transport)}
 
     try do
       {Attempt.perform(job.worker, %{job | state: :executing, lease: lease}, around), Checkpoint.unsavable?(attempt)}

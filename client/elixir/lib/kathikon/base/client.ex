@@ -7,7 +7,7 @@ defmodule Kathikon.Client do
   each call, or give a `Kathikon.Worker` module the `:client` option.
   """
   import Kathikon.Error, only: [new: 2]
-  alias Kathikon.{Options, Sandbox, Spool, Text}
+  alias Kathikon.{Options, Sandbox, Text}
 
   @derive {Inspect, only: [:nodes, :timeout]}
   defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit, :owns_spool, :bound]
@@ -89,8 +89,19 @@ defmodule Kathikon.Client do
 
   defp variable(key), do: Text.variable!(List.to_string(@variables[key]))
 
+  # Raises unless the directory is writable. Only the first success is checked, so that inserts
+  # still reach the cluster if the directory disappears later.
   defp spool!(directory, setting) do
-    if directory && not Sandbox.active?(), do: Spool.check!(directory, setting)
+    if directory && not Sandbox.active?() && not :persistent_term.get({:kathikon_spool, directory}, false) do
+      unless match?({:ok, %{type: :directory, access: :read_write}}, File.stat(directory)),
+        do:
+          raise(
+            new(:invalid, "#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it")
+          )
+
+      :persistent_term.put({:kathikon_spool, directory}, true)
+    end
+
     directory
   end
 

@@ -100,7 +100,7 @@ defmodule Kathikon.Attempt do
 
       # The attempt fails whatever the handler does next, even if it was already asked to stop.
       :time_limit when s.ending == nil ->
-        send(s.job.lease.engine, {:time_limit, s.job.lease.token})
+        send(s.job.lease.pool, {:time_limit, s.job.lease.token})
         await(%{ask_to_stop(s, handler, :time_limit) | stop: :time_limit}, handler)
 
       {:stop, reason} ->

@@ -5,7 +5,7 @@ defmodule Kathikon.Checkpoint do
   # with the attempt.
   use GenServer
   require Logger
-  alias Kathikon.{Attempt, Error, Job, JSON, Outcome, Recorder, Stop, Transport}
+  alias Kathikon.{Attempt, Error, Job, JSON, Outcome, Stop, Transport}
 
   @spec load(Job.t()) :: term()
   def load(job), do: call(job, :load)
@@ -148,7 +148,7 @@ defmodule Kathikon.Checkpoint do
   defp put(s, body, pause_ms) do
     with {:error, error} = failure <- request(s, "PUT", body) do
       if error.reason != :full and Outcome.resend?(error) and Process.alive?(s.lease.attempt) do
-        send(s.lease.engine, {:trouble, "cannot save the checkpoint yet", error})
+        send(s.lease.pool, {:trouble, "cannot save the checkpoint yet", error})
         Process.sleep(pause_ms)
         put(s, body, min(2 * pause_ms, 5000))
       else
@@ -157,7 +157,7 @@ defmodule Kathikon.Checkpoint do
     end
   end
 
-  defp request(%{lease: %{recorder: recorder}} = s, method, body), do: Recorder.respond(recorder, method, s.path, body)
+  defp request(%{lease: %{fake: fake}} = s, method, body), do: fake.(method, s.path, body)
 
   defp request(s, method, body) do
     with {:error, error} = failure <- Transport.call(s.lease.client, method, s.path, body) do

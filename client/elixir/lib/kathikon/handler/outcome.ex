@@ -80,28 +80,28 @@ defmodule Kathikon.Outcome do
   def resend?(error), do: error.reason in @resent
 
   # Sends the last progress update, if any, and then the outcome. Retries until a node responds, and
-  # sends each error to the engine as a :trouble message. Returns the job's new state, or nil if the
+  # sends each error to the pool as a :trouble message. Returns the job's new state, or nil if the
   # outcome was not stored.
   @spec report(t(), Client.t(), pid(), String.t(), String.t(), map() | nil) :: String.t() | nil
-  def report(outcome, client, engine, id, token, progress) do
+  def report(outcome, client, pool, id, token, progress) do
     post = &Transport.call(client, "POST", "/v1/jobs/#{id}/#{&1}", Map.put(&2, :token, token), &3)
     if progress, do: post.(:progress, progress, timeout: 2000)
-    state = deliver(outcome, post, engine, 100)
+    state = deliver(outcome, post, pool, 100)
     if state == "cancelled" and outcome != cancelled(), do: Logger.info("kathikon: job #{id} was cancelled")
     state
   end
 
-  defp deliver({verb, fields} = outcome, post, engine, pause_ms) do
+  defp deliver({verb, fields} = outcome, post, pool, pause_ms) do
     result = post.(verb, fields, [])
-    with {:error, error} <- result, do: send(engine, {:trouble, "cannot report the outcome", error})
+    with {:error, error} <- result, do: send(pool, {:trouble, "cannot report the outcome", error})
 
     case result do
       {:error, %{reason: :invalid, message: why}} ->
-        if simpler = simplify(outcome, why), do: deliver(simpler, post, engine, pause_ms)
+        if simpler = simplify(outcome, why), do: deliver(simpler, post, pool, pause_ms)
 
       {:error, %{reason: reason}} when reason in @resent ->
         Process.sleep(pause_ms)
-        deliver(outcome, post, engine, min(2 * pause_ms, 5000))
+        deliver(outcome, post, pool, min(2 * pause_ms, 5000))
 
       {:ok, %{"state" => state}} ->
         state

@@ -5,7 +5,7 @@ defmodule Kathikon.Admin do
   Records are maps in the format of the HTTP API. Streams raise `Kathikon.Error` if a request
   fails. Every function accepts the `:client` option.
   """
-  alias Kathikon.{Error, Job, Jobs, Options, Results, Routing}
+  alias Kathikon.{Error, Job, Jobs, Options, Results, Routing, Transport}
 
   @type name() :: String.t() | atom()
   @type change() :: {:created | :changed | :deleted, :queue | :schedule, String.t()}
@@ -38,7 +38,7 @@ defmodule Kathikon.Admin do
     queues = by_name(opts[:queues] || [], &queue_body/1)
     body = %{prefix: opts[:prefix], dry: opts[:dry_run], schedules: schedules, queues: queues}
 
-    with {:ok, found} <- Kathikon.request("POST", "/v1/declare", body, client: client),
+    with {:ok, found} <- Transport.request(client, "POST", "/v1/declare", body),
          do: {:ok, for(one <- found["changes"] || [], do: {@words[one["action"]], @words[one["kind"]], one["name"]})}
   end
 
@@ -126,6 +126,6 @@ defmodule Kathikon.Admin do
     do: opts |> Options.client!([]) |> Results.pages(path, query) |> Stream.flat_map(& &1[Path.basename(path)])
 
   defp path(kind, name), do: "/v1/#{kind}/" <> URI.encode_www_form(Options.text!(name, :name))
-  defp call(method, path, body, opts), do: Kathikon.request(method, path, body, client: Options.client!(opts, []))
+  defp call(method, path, body, opts), do: Transport.request(Options.client!(opts, []), method, path, body)
   defp change(method, path, body, opts), do: with({:ok, _} <- call(method, path, body, opts), do: :ok)
 end

@@ -1,7 +1,7 @@
 defmodule Kathikon.Enqueue do
   @moduledoc false
   # Sends new jobs to the cluster, singly or in bulk, with the spool as a fallback.
-  alias Kathikon.{Batch, Client, Coalescer, Error, Job, JSON, Recorder, Sandbox, Spool, Trace, Transport}
+  alias Kathikon.{Batch, Client, Coalescer, Error, Job, JSON, Sandbox, Spool, Trace, Transport}
 
   # Limits for one bulk request.
   @group_jobs 1000
@@ -35,7 +35,7 @@ defmodule Kathikon.Enqueue do
   # Returns what a call's requests to one cluster share.
   defp start_call(client) do
     has_spool =
-      client.spool && !Recorder.current() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client))
+      client.spool && !Transport.fake() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client))
 
     %{client: client, trace: Trace.current(), has_spool: has_spool}
   end

@@ -9,7 +9,7 @@ defmodule Kathikon.Jobs do
   action without a filter. Every function accepts the `:client` option, which defaults to the client of
   the `:worker` module.
   """
-  alias Kathikon.{Job, Options, Results, Routing}
+  alias Kathikon.{Job, Options, Results, Routing, Transport}
 
   @typedoc "The numbers of jobs that were changed and could not be changed. `reason` explains the first failure."
   @type bulk_result() :: %{done: non_neg_integer(), refused: non_neg_integer(), reason: String.t() | nil}
@@ -35,7 +35,7 @@ defmodule Kathikon.Jobs do
     client = Options.client!(opts, [:unique, :queue, :worker])
     filters = for {name, _} = filter <- Keyword.take(opts, [:queue, :worker]), do: {name, elem(condition(filter), 1)}
     query = [key: Options.text!(opts[:unique], :unique)] ++ filters
-    response = Kathikon.request("GET", "/v1/unique", nil, client: client, query: query)
+    response = Transport.request(client, "GET", "/v1/unique", nil, query)
     with {:ok, %{"job" => job}} <- response, do: {:ok, job && Job.from_response(job)}
   end
 
@@ -103,7 +103,7 @@ defmodule Kathikon.Jobs do
 
     # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
     query = &if(action == :delete and is_map_key(&1, :where), do: [run_ms: 0], else: [])
-    post = &Kathikon.request("POST", "/v1/jobs/#{action}", &1, client: client, query: query.(&1))
+    post = &Transport.request(client, "POST", "/v1/jobs/#{action}", &1, query.(&1))
     selections = if is_map_key(fields, :dry), do: Enum.map(states, &%{state: &1}), else: [%{states: states}]
     send_each(Enum.map(selections, &Map.put(fields, :where, Map.merge(where, &1))), post, @nothing)
   end

@@ -6,7 +6,7 @@ defmodule Kathikon.Spool do
   avoid waiting for a distant cluster, write every job to the spool with `insert/2`.
   """
   require Logger
-  alias Kathikon.{Client, Error, Job, JSON, Recorder, Routing, Sandbox, Trace, Transport, Validation}
+  alias Kathikon.{Client, Error, Job, JSON, Routing, Sandbox, Trace, Transport, Validation}
 
   # The relay's limits for one file.
   @file_jobs 1000
@@ -32,8 +32,8 @@ defmodule Kathikon.Spool do
     own = Routing.of_task!(job.worker)
 
     cond do
-      Recorder.current() || Sandbox.active?() ->
-        Kathikon.insert(job)
+      Transport.fake() || Sandbox.active?() ->
+        Kathikon.Enqueue.one(job, nil)
 
       own && (own.spool && Path.expand(own.spool)) != Path.expand(directory) ->
         {:error, Error.new(:invalid, "#{Job.label(job)} has its own client, whose :spool must be #{directory}")}
@@ -57,21 +57,6 @@ defmodule Kathikon.Spool do
   def child_spec(_) do
     <<serial::63, _::1>> = :crypto.strong_rand_bytes(8)
     %{id: __MODULE__, start: {Agent, :start_link, [fn -> %{names: {0, serial}, offline: %{}} end, [name: __MODULE__]]}}
-  end
-
-  @doc false
-  # Raises unless the directory is writable. Only the first success is checked, so that inserts
-  # still reach the cluster if the directory disappears later.
-  @spec check!(Path.t(), String.t()) :: :ok
-  def check!(directory, setting) do
-    checked = :persistent_term.get({__MODULE__, directory}, false)
-
-    if not (checked or match?({:ok, %{type: :directory, access: :read_write}}, File.stat(directory))) do
-      message = "#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it"
-      raise Error.new(:invalid, message)
-    end
-
-    :persistent_term.put({__MODULE__, directory}, true)
   end
 
   @doc false

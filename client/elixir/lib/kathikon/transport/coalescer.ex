@@ -5,7 +5,7 @@ defmodule Kathikon.Coalescer do
   # request with the other waiting jobs. Only equal clients share requests, so access tokens and
   # timeouts never mix.
   use GenServer
-  alias Kathikon.{Client, Error, Job, Recorder, Transport}
+  alias Kathikon.{Client, Error, Job, Transport}
 
   @requests_max 2
   @rows_max 256
@@ -35,7 +35,7 @@ defmodule Kathikon.Coalescer do
       Transport.call(client, "POST", "/v1/jobs", {"application/json", job}, options)
     end
 
-    if Recorder.current() do
+    if Transport.fake() do
       post.(false)
     else
       case GenServer.call(__MODULE__, {client, job}, :infinity) do

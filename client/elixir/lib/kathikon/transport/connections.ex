@@ -1,4 +1,4 @@
-defmodule Kathikon.Pool do
+defmodule Kathikon.Connections do
   @moduledoc false
   # A pool of keep-alive connections. Each socket belongs to an owner process, which opens the socket
   # and then only keeps it alive. So a caller can abandon a connection without blocking, even while

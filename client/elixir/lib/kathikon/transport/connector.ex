@@ -2,7 +2,7 @@ defmodule Kathikon.Connector do
   @moduledoc false
   # Opens a connection to a node. The addresses of a host name share one timeout, and those that
   # failed are tried last. During a DNS outage, the name's last known addresses stay in use.
-  alias Kathikon.{Client, Nodes, Pool, TLS}
+  alias Kathikon.{Client, Connections, Nodes, TLS}
   import Kathikon.Transport, only: [now: 0]
 
   # The most failed addresses that are remembered for each node.
@@ -11,7 +11,7 @@ defmodule Kathikon.Connector do
   @lookup_patience_ms 100
 
   # Connects in the calling process, which becomes the socket's owner.
-  @spec connect(Client.t(), map(), keyword(), non_neg_integer()) :: {:ok, Pool.conn()} | {:error, term()}
+  @spec connect(Client.t(), map(), keyword(), non_neg_integer()) :: {:ok, Connections.conn()} | {:error, term()}
   def connect(client, node, options, ms) do
     {host, until} = {String.to_charlist(node.host), now() + ms}
     {kind, options} = if node.tls, do: {:ssl, options ++ TLS.options(client.tls, host)}, else: {:gen_tcp, options}
@@ -40,13 +40,13 @@ defmodule Kathikon.Connector do
   end
 
   # Records that the address of an open connection does not serve requests.
-  @spec unresponsive(map(), Pool.conn()) :: term()
+  @spec unresponsive(map(), Connections.conn()) :: term()
   def unresponsive(node, {_, _, _, address}), do: put_failed(node, address)
 
   # Records that another cluster responded on the connection, and returns whether the node's host
   # really leads there. The connection's address may be outdated, so a lookup must have returned it
   # again since it first named that cluster.
-  @spec confirm_rejection(map(), Pool.conn(), String.t() | nil) :: boolean()
+  @spec confirm_rejection(map(), Connections.conn(), String.t() | nil) :: boolean()
   def confirm_rejection(node, {_, _, _, address}, cluster) do
     Nodes.put({:rejections, node}, Map.put(rejections(node), address, cluster))
     not name?(node) or Nodes.get({:confirmed, node})[address] == cluster

@@ -2,7 +2,7 @@ defmodule Kathikon.HTTP do
   @moduledoc false
   # A minimal HTTP/1.1 client with keep-alive connections. httpc is unsuitable because it queues
   # requests on a busy keep-alive connection, and a claim can long-poll for seconds.
-  alias Kathikon.{Client, Connector, Error, JSON, Nodes, Pool, Silence}
+  alias Kathikon.{Client, Connections, Connector, Error, JSON, Nodes, Silence}
   import Kathikon.Transport, only: [now: 0]
 
   @headers_max 100
@@ -96,11 +96,11 @@ defmodule Kathikon.HTTP do
 
   # Returns a pooled connection that the node has not closed yet, or nil.
   defp take_open(call) do
-    with {kind, socket, _, _} = conn <- Pool.take(call.destination, call.idle_ms) do
+    with {kind, socket, _, _} = conn <- Connections.take(call.destination, call.idle_ms) do
       if kind.recv(socket, 0, 0) == {:error, :timeout} do
         conn
       else
-        Pool.close(conn)
+        Connections.close(conn)
         take_open(call)
       end
     end
@@ -115,14 +115,14 @@ defmodule Kathikon.HTTP do
     case request(call.client, call.node, ["GET", "/v1", [], ""], [], min(call.ms, @connect_ms), call.silence) do
       {:error, _, false} = error -> error
       {:error, _, true} -> {:error, @not_plain, false}
-      _ -> if conn = Pool.take(call.destination, call.idle_ms), do: {:ok, conn}, else: connect(call)
+      _ -> if conn = Connections.take(call.destination, call.idle_ms), do: {:ok, conn}, else: connect(call)
     end
   end
 
   # The DNS lookup and the handshakes run in the socket's owner, so the caller can stop waiting.
   defp connect(%{client: client, node: node} = call) do
     connect_ms = min(call.ms, @connect_ms)
-    {owner, reference} = Pool.open(fn -> Connector.connect(client, node, @socket, connect_ms) end)
+    {owner, reference} = Connections.open(fn -> Connector.connect(client, node, @socket, connect_ms) end)
 
     receive_within = fn ms ->
       receive do
@@ -137,7 +137,7 @@ defmodule Kathikon.HTTP do
       Process.demonitor(reference, [:flush])
       # Discard a result that arrived just after the timeout.
       receive_within.(0)
-      Pool.close(owner)
+      Connections.close(owner)
       {:error, describe(reason), false}
     end
   end
@@ -175,7 +175,7 @@ defmodule Kathikon.HTTP do
       leave = status == 421 or (unserved?(status, body) and Connector.several_addresses?(call.node))
       if leave, do: abandon(conn, call)
       keep = from_node and not leave and rest == "" and headers["connection"] != "close"
-      if keep, do: Pool.put(call.destination, conn), else: Pool.close(conn)
+      if keep, do: Connections.put(call.destination, conn), else: Connections.close(conn)
       response
     else
       {:error, :timeout} -> close(conn, {:error, describe(:timeout), true})
@@ -199,10 +199,10 @@ defmodule Kathikon.HTTP do
   # timeout.
   defp abandon(conn, call) do
     Connector.unresponsive(call.node, conn)
-    Pool.clear(call.destination)
+    Connections.clear(call.destination)
   end
 
-  defp close(conn, result), do: tap(result, fn _ -> Pool.close(conn) end)
+  defp close(conn, result), do: tap(result, fn _ -> Connections.close(conn) end)
 
   # Uses the content type to distinguish a node's response from a proxy's page. Every /v1 route
   # except the backup returns JSON. Metrics and health checks do not.

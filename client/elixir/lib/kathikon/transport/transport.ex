@@ -4,7 +4,7 @@ defmodule Kathikon.Transport do
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
   # its sequence number, and a repeated outcome by its lease token.
   require Logger
-  alias Kathikon.{Client, Connector, Error, HTTP, JSON, Nearest, Nodes, Recorder, Sandbox, Silence}
+  alias Kathikon.{Client, Connector, Context, Error, HTTP, Job, JSON, Nearest, Nodes, Sandbox, Silence}
 
   # The delay after every node has failed, which doubles up to the maximum.
   @pause_ms 50
@@ -25,6 +25,17 @@ defmodule Kathikon.Transport do
 
   def now, do: System.monotonic_time(:millisecond)
 
+  # Returns the function that answers this process's requests in a test, or nil.
+  @spec fake() :: (String.t(), String.t(), term() -> {:ok, term()} | {:error, Error.t()}) | nil
+  def fake, do: Context.get(:transport)
+
+  # Like call/5, for a request of the application. A POST gets an idempotency key, so that it is safe to retry.
+  @spec request(Client.t(), String.t(), String.t(), term(), keyword() | nil) :: {:ok, term()} | {:error, Error.t()}
+  def request(client, method, path, body, query \\ nil) do
+    headers = if method == "POST", do: [{"Idempotency-Key", Job.new_id()}], else: []
+    call(client, method, path, body, headers: headers, query: query)
+  end
+
   # Sends a request and returns {:ok, decoded response} or {:error, %Error{}}. `body` is a JSON
   # value, {content type, text} or nil. The options are :query, :headers, :wait (the long-poll time
   # in ms), :timeout (the time allowed in addition to :wait, in ms) and :maybe_done (true if an earlier
@@ -39,7 +50,7 @@ defmodule Kathikon.Transport do
   @spec tracked_call(Client.t(), String.t(), String.t(), term(), keyword()) ::
           {{:ok, term()} | {:error, Error.t() | :abandoned}, boolean()}
   def tracked_call(client, method, path, body, options) do
-    with nil <- Recorder.current(), {:ok, client} <- Sandbox.route(client) do
+    with nil <- fake(), {:ok, client} <- Sandbox.route(client) do
       wait_until = now() + Keyword.get(options, :wait, 0)
       until = wait_until + (options[:timeout] || client.timeout)
       first = first(client.nodes)
@@ -61,7 +72,7 @@ defmodule Kathikon.Transport do
       |> try_on(first)
     else
       {:error, _} = blocked -> {blocked, false}
-      recorder -> {Recorder.respond(recorder, method, path, body), false}
+      fake -> {fake.(method, path, body), false}
     end
   end
 

@@ -4,7 +4,7 @@ defmodule Kathikon.Watchdog do
   # whose stdin is a pipe from the main VM. When that pipe closes, the main VM has died.
   use GenServer
   require Logger
-  alias Kathikon.{Client, Context, Error, HTTP, JSON, JSONDecoder, Nodes, Pool, Recorder, Sandbox, Silence, Transport}
+  alias Kathikon.{Client, Connections, Context, Error, HTTP, JSON, JSONDecoder, Nodes, Sandbox, Silence, Transport}
 
   # How long a worker waits for the watchdog VM to start.
   @start_ms 15_000
@@ -15,7 +15,7 @@ defmodule Kathikon.Watchdog do
   # Use one scheduler and ignore Ctrl-C.
   @flags ~w(+S 1:1 +SDcpu 1:1 +SDio 1 +A 1 +Bi -noinput -kernel logger_level none)
   # Preload the modules for a crash report. On a busy machine, leases could expire while they load.
-  @preload [Client, Context, Error, HTTP, JSON, JSONDecoder, Recorder, Sandbox, Transport, Access, Application, Enum] ++
+  @preload [Client, Context, Error, HTTP, JSON, JSONDecoder, Sandbox, Transport, Access, Application, Enum] ++
              [List, Map, Process, Regex, String, String.Unicode, System, Task, Task.Supervised, URI] ++
              [Kathikon.Connector, Kathikon.Nearest, Kathikon.Text, Keyword, Silence, :timer, :gen_tcp, :inet_tcp, :json]
 
@@ -114,7 +114,7 @@ defmodule Kathikon.Watchdog do
     # Service managers signal every process, but the watchdog must outlive the workers.
     for signal <- [:sigterm, :sighup], do: :os.set_signal(signal, :ignore)
     Nodes.create()
-    {:ok, _} = Pool.start_link(nil)
+    {:ok, _} = Connections.start_link(nil)
     port = Port.open({:fd, 0, 0}, [:in, :binary, :eof, packet: 4])
     {:ok, _} = Application.ensure_all_started(:ssl)
     :code.ensure_modules_loaded(@preload)

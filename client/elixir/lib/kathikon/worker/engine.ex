@@ -1,9 +1,9 @@
-defmodule Kathikon.Coordinator do
+defmodule Kathikon.Engine do
   @moduledoc false
-  # The process of a worker. It starts an engine for each pool, keeps the health file, and stops all
-  # engines in parallel as soon as one of them stops. A supervisor would stop them one at a time.
+  # The process of a worker. It starts the pools, keeps the health file, and stops all
+  # pools in parallel as soon as one of them stops. A supervisor would stop them one at a time.
   use GenServer
-  alias Kathikon.{Engine, HealthFile}
+  alias Kathikon.{Health, Pool}
 
   def start_link(settings), do: GenServer.start_link(__MODULE__, settings)
 
@@ -12,25 +12,25 @@ defmodule Kathikon.Coordinator do
     Process.flag(:trap_exit, true)
     {own, shared} = Keyword.split(settings, [:pools, :health_file])
     shared = [servers: :ets.new(:servers, [:public])] ++ shared
-    health = HealthFile.new(own[:health_file])
-    {:ok, %{health: health, engines: Enum.map(own[:pools], &start_engine(&1 ++ shared))}}
+    health = Health.new(own[:health_file])
+    {:ok, %{health: health, pools: Enum.map(own[:pools], &start_pool(&1 ++ shared))}}
   end
 
-  defp start_engine(settings) do
-    {:ok, engine} = Engine.start_link(settings)
-    engine
+  defp start_pool(settings) do
+    {:ok, pool} = Pool.start_link(settings)
+    pool
   end
 
   @impl true
-  def handle_info(:opened, s), do: {:noreply, %{s | health: HealthFile.start(s.health)}}
-  def handle_info(:touch, s), do: {:noreply, %{s | health: HealthFile.touch(s.health)}}
+  def handle_info(:opened, s), do: {:noreply, %{s | health: Health.start(s.health)}}
+  def handle_info(:touch, s), do: {:noreply, %{s | health: Health.touch(s.health)}}
   def handle_info({:stopping, reason}, s), do: {:stop, reason, s}
 
   def handle_info({:EXIT, pid, reason}, s),
-    do: if(pid in s.engines, do: {:stop, reason, %{s | engines: s.engines -- [pid]}}, else: {:noreply, s})
+    do: if(pid in s.pools, do: {:stop, reason, %{s | pools: s.pools -- [pid]}}, else: {:noreply, s})
 
   def handle_info(:quiet, s) do
-    for engine <- s.engines, do: send(engine, :quiet)
+    for pool <- s.pools, do: send(pool, :quiet)
     {:noreply, s}
   end
 
@@ -38,14 +38,14 @@ defmodule Kathikon.Coordinator do
 
   @impl true
   def terminate(_, s) do
-    for engine <- s.engines, do: Process.exit(engine, :shutdown)
-    s.engines |> Enum.reduce(s.health, &await_exit/2) |> HealthFile.remove()
+    for pool <- s.pools, do: Process.exit(pool, :shutdown)
+    s.pools |> Enum.reduce(s.health, &await_exit/2) |> Health.remove()
   end
 
-  defp await_exit(engine, health) do
+  defp await_exit(pool, health) do
     receive do
-      {:EXIT, ^engine, _} -> health
-      :touch -> await_exit(engine, HealthFile.touch(health))
+      {:EXIT, ^pool, _} -> health
+      :touch -> await_exit(pool, Health.touch(health))
     end
   end
 end

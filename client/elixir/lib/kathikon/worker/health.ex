@@ -1,4 +1,4 @@
-defmodule Kathikon.HealthFile do
+defmodule Kathikon.Health do
   @moduledoc false
   # The file whose existence and age tell a probe that a worker is alive.
   require Logger

@@ -1,4 +1,4 @@
-defmodule Kathikon.WorkerPools do
+defmodule Kathikon.Plan do
   @moduledoc false
   # Divides a worker into pools. A pool has one client, the queues that share its slots, and the number
   # of those slots.
@@ -9,7 +9,7 @@ defmodule Kathikon.WorkerPools do
   @concurrency 10
   @pools_max 64
 
-  # Returns the engine's settings for each pool. Raises ArgumentError for an invalid option.
+  # Returns the settings of each pool. Raises ArgumentError for an invalid option.
   @spec plan!(keyword()) :: [keyword()]
   def plan!(options) do
     own = check!(options[:client] || Client.new(), :client, "a Kathikon.Client", &is_struct(&1, Client))

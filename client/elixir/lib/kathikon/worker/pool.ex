@@ -1,13 +1,13 @@
-defmodule Kathikon.Engine do
+defmodule Kathikon.Pool do
   @moduledoc false
   # The GenServer behind one pool of a worker. It keeps a table of the jobs that it holds. Each
-  # heartbeat response lists the jobs that the cluster has leased to this worker. The engine
+  # heartbeat response lists the jobs that the cluster has leased to this worker. The pool
   # compares that list with its table to find jobs that are missing from either. Attempts and
   # requests run in separate, linked processes.
   use GenServer
   require Logger
   alias Kathikon.{Attempt, Claims, DiscardHook, Error, Job, Nodes, Outcome, Prefetch, Reporter}
-  alias Kathikon.{Sandbox, Shutdown, Transport, Trouble, Watchdog, WorkerPools}
+  alias Kathikon.{Plan, Sandbox, Signals, Transport, Trouble, Watchdog}
   import Transport, only: [now: 0]
 
   # Long-poll times for claims, kept short so that a lost claim is noticed quickly. The shorter time
@@ -59,8 +59,8 @@ defmodule Kathikon.Engine do
   # - route: the addresses that requests go to, or nil while tests must not reach the cluster
   # - optional: the queues that the pool serves only if its user may claim from them
   # - exclusive: the queues that only one of several equivalent clients serves
-  # - servers: the worker's table for WorkerPools.assign/3
-  # - parent: the worker's coordinator
+  # - servers: the worker's table for Plan.assign/3
+  # - parent: the worker's engine
   # - stopping: an atomic flag that tells handlers that this worker is shutting down
   defstruct [:client, :who, :workers, :queues, :concurrency, :around, :grace_ms, :lasts, :session, :session_number] ++
               [:route, :stopping, :parent, :heartbeat_timer, :exit_reason, :prefetch, reporter: %Reporter{}] ++
@@ -80,7 +80,7 @@ defmodule Kathikon.Engine do
       do: Logger.info("kathikon: in tests, a worker without `url:` claims only from Kathikon.Testing.node/0")
 
     Kathikon.Settings.log_queues(options[:queues])
-    Shutdown.watch()
+    Signals.watch()
     send(self(), :tick)
     send(self(), :check_leases)
     options = [ttl_ms: options[:who][:ttl_ms] || @ttl_ms] ++ options
@@ -103,8 +103,8 @@ defmodule Kathikon.Engine do
   # ---- Linked processes ----
 
   defp start(s, tag, function) do
-    engine = self()
-    put_in(s.tasks[tag], Attempt.start_process(fn -> send(engine, {:done, tag, self(), function.()}) end))
+    pool = self()
+    put_in(s.tasks[tag], Attempt.start_process(fn -> send(pool, {:done, tag, self(), function.()}) end))
   end
 
   # Ignores results from processes that were abandoned or replaced.
@@ -124,11 +124,11 @@ defmodule Kathikon.Engine do
   end
 
   def handle_info(:tick, s) do
-    if began = Shutdown.grace_began() do
+    if began = Signals.grace_began() do
       next(drain(s, began))
     else
       Process.send_after(self(), :tick, @tick_ms)
-      next(follow_route(if Shutdown.announced?(), do: go_quiet(s), else: s))
+      next(follow_route(if Signals.announced?(), do: go_quiet(s), else: s))
     end
   end
 
@@ -202,7 +202,7 @@ defmodule Kathikon.Engine do
   end
 
   defp assign_queues(s) do
-    queues = Enum.filter(s.queues, &(&1 not in s.exclusive or WorkerPools.assign(s.servers, s.client, &1)))
+    queues = Enum.filter(s.queues, &(&1 not in s.exclusive or Plan.assign(s.servers, s.client, &1)))
     if queues == [] and s.queues != [], do: go_quiet(s), else: %{s | queues: queues}
   end
 
@@ -321,10 +321,10 @@ defmodule Kathikon.Engine do
 
   # The job keeps its slot for the hook, and stays held so that a shutdown waits for the hook.
   defp done({:job, token}, {outcome, _, hook}, s) do
-    {%{job: job, progress: progress}, client, engine} = {s.held[token], s.client, self()}
+    {%{job: job, progress: progress}, client, pool} = {s.held[token], s.client, self()}
 
     start(put_in(s.held[token].progress, nil), {:discard, token}, fn ->
-      if Outcome.report(outcome, client, engine, job.id, token, progress) == "discarded", do: DiscardHook.run(hook, job)
+      if Outcome.report(outcome, client, pool, job.id, token, progress) == "discarded", do: DiscardHook.run(hook, job)
     end)
   end
 
@@ -359,7 +359,7 @@ defmodule Kathikon.Engine do
       error.reason in [:unavailable, :full, :unknown, :unreadable] ->
         pause(warn(s, "cannot claim jobs", error), s.pause_ms)
 
-      queue = WorkerPools.forbidden(s.queues, s.optional, error) ->
+      queue = Plan.forbidden(s.queues, s.optional, error) ->
         warn(%{s | queues: s.queues -- [queue]}, "not serving the queue #{queue}", error)
 
       not s.lasts and s.refused_at != nil and (s.refused_at == :first or now() > s.refused_at + @refused_ms) ->
@@ -456,7 +456,7 @@ defmodule Kathikon.Engine do
   defp hold(%{"token" => token, "worker" => name, "lease_ms" => lease_ms} = claimed, s, sent) do
     s = %{s | wait_ms_max: min(s.wait_ms_max, max(div(lease_ms, 2), @extra_wait_ms))}
     %{client: client, stopping: stopping} = s
-    lease = %{engine: self(), client: client, token: token, batch: claimed["batch"], stopping: stopping}
+    lease = %{pool: self(), client: client, token: token, batch: claimed["batch"], stopping: stopping}
     held = %{job: %{Job.from_response(claimed) | lease: lease}, name: name, trace: claimed["trace"], progress: nil}
     put_in(s.held[token], Map.merge(held, %{lease_ms: lease_ms, since: now(), until: sent + lease_ms, expired: false}))
   end
@@ -482,7 +482,7 @@ defmodule Kathikon.Engine do
     {module, around} = {s.workers[name], s.around}
 
     cond do
-      Kathikon.stopping?(job) or now() >= until ->
+      stopping?(s) or now() >= until ->
         release(token, s)
 
       module ->
@@ -517,15 +517,17 @@ defmodule Kathikon.Engine do
   defp report(s, id, token, outcome), do: report_alone(s, {id, token, outcome}, nil)
 
   defp report_alone(%{client: client} = s, {id, token, outcome}, progress) do
-    engine = self()
+    pool = self()
     s = note_release(s, id, outcome)
-    start(s, {:report, token}, fn -> Outcome.report(outcome, client, engine, id, token, progress) end)
+    start(s, {:report, token}, fn -> Outcome.report(outcome, client, pool, id, token, progress) end)
   end
 
   defp note_release(s, id, {:release, _}),
-    do: if(Shutdown.announced?() or :atomics.get(s.stopping, 1) == 1, do: %{s | released: [id | s.released]}, else: s)
+    do: if(stopping?(s), do: %{s | released: [id | s.released]}, else: s)
 
   defp note_release(s, _, _), do: s
+
+  defp stopping?(s), do: Signals.announced?() or :atomics.get(s.stopping, 1) == 1
 
   defp send_reports(s) do
     case Reporter.next(s.reporter, s.client) do
@@ -556,7 +558,7 @@ defmodule Kathikon.Engine do
 
   def terminate(reason, s) do
     send(s.parent, {:stopping, reason})
-    began = if Shutdown.announced?(), do: Shutdown.begin_grace(), else: Shutdown.grace_began()
+    began = if Signals.announced?(), do: Signals.begin_grace(), else: Signals.grace_began()
     drain(s, began || now())
   end
 
@@ -572,10 +574,10 @@ defmodule Kathikon.Engine do
     Logger.info("kathikon: shutting down; running jobs: #{s.running}")
     Watchdog.on_crash(s.client, s.session, :release)
     cleanup_ms = min(Attempt.cleanup_ms(), div(s.grace_ms, 2))
-    s = until(step(go_quiet(s)), began + s.grace_ms - cleanup_ms, fn _ -> Shutdown.forced?() end)
+    s = until(step(go_quiet(s)), began + s.grace_ms - cleanup_ms, fn _ -> Signals.forced?() end)
     s = Enum.reduce(Map.keys(s.held), s, &stop(&1, &2, :shutdown))
     stopped_at = now()
-    s = until(s, stopped_at + cleanup_ms, fn _ -> Shutdown.forced?() and now() >= stopped_at + @forced_ms end)
+    s = until(s, stopped_at + cleanup_ms, fn _ -> Signals.forced?() and now() >= stopped_at + @forced_ms end)
     # Closing the session would requeue the jobs that are past their time limit, instead of failing them.
     for {token, %{timed_out: true}} <- s.held, attempt = s.tasks[{:job, token}], do: Attempt.kill(attempt)
     s = until(s, now() + @hung_ms, &(not Enum.any?(&1.held, fn {_, held} -> held[:timed_out] end)))

@@ -1,7 +1,7 @@
 defmodule Kathikon.Reporter do
   @moduledoc false
   # Sends a worker's completions and releases in bulk. Outcomes collect only while other requests are
-  # in flight. The engine sends an outcome that a response does not confirm through
+  # in flight. The pool sends an outcome that a response does not confirm through
   # Kathikon.Outcome, which handles every error.
   alias Kathikon.{Client, HTTP, Job, JSON, Outcome, Transport}
 
@@ -26,8 +26,8 @@ defmodule Kathikon.Reporter do
 
   def next(%{number: number} = r, client) do
     {waiting, reports} = Enum.split(r.waiting, -@rows_max)
-    engine = self()
-    request = fn -> {:ok, send_all(Enum.reverse(reports), client, engine)} end
+    pool = self()
+    request = fn -> {:ok, send_all(Enum.reverse(reports), client, pool)} end
     {number, request, %{r | waiting: waiting, sent: Map.put(r.sent, number, reports), number: number + 1}}
   end
 
@@ -40,11 +40,11 @@ defmodule Kathikon.Reporter do
     {stored, Enum.reject(reports, &(elem(&1, 1) in confirmed)), %{r | sent: sent}}
   end
 
-  defp send_all(reports, client, engine) do
+  defp send_all(reports, client, pool) do
     for {verb, rows} <- Enum.group_by(reports, fn {_, _, {verb, _}} -> verb end, &row/1),
         chunk <- Job.chunk_lines(rows, @rows_max, @bytes_max),
         {tokens, lines} = Enum.unzip(chunk),
-        {token, result} <- Enum.zip(tokens, post(client, "/v1/jobs/#{verb}", lines, engine, 100)),
+        {token, result} <- Enum.zip(tokens, post(client, "/v1/jobs/#{verb}", lines, pool, 100)),
         not is_map_key(result, "status"),
         do: token
   end
@@ -52,15 +52,15 @@ defmodule Kathikon.Reporter do
   defp row({id, token, {_, fields}}), do: {token, JSON.encode!(Map.merge(fields, %{id: id, token: token}))}
 
   # Returns the rows of the response, or none if the request was rejected. Retries until a node responds.
-  defp post(client, path, lines, engine, pause_ms) do
+  defp post(client, path, lines, pool, pause_ms) do
     case Transport.call(client, "POST", path, Transport.bulk_body(lines)) do
       {:ok, %{"jobs" => rows}} when length(rows) == length(lines) ->
         rows
 
       {:error, %{reason: reason, status: 0} = error} when reason in [:unavailable, :unknown] ->
-        send(engine, {:trouble, "cannot report the outcome", error})
+        send(pool, {:trouble, "cannot report the outcome", error})
         Process.sleep(pause_ms)
-        post(with_more_time(client, lines), path, lines, engine, min(2 * pause_ms, 5000))
+        post(with_more_time(client, lines), path, lines, pool, min(2 * pause_ms, 5000))
 
       _ ->
         []

@@ -1,9 +1,9 @@
 defmodule Kathikon.Settings do
   @moduledoc false
-  # Validates a worker's options at startup, and converts them to the coordinator's settings.
+  # Validates a worker's options at startup, and converts them to the engine's settings.
   require Logger
   import Kathikon.Options, only: [check!: 4]
-  alias Kathikon.{HealthFile, Job, JSON, Options, Text, Trouble, WorkerPools}
+  alias Kathikon.{Health, Job, JSON, Options, Plan, Text, Trouble}
 
   @defaults [name: "elixir", prefetch: 0, grace: 8, lasts: true]
   @options [:workers, :queues, :client, :around, :concurrency, :health_file] ++ Keyword.keys(@defaults)
@@ -23,8 +23,8 @@ defmodule Kathikon.Settings do
     who = %{name: name, host: host, pid: String.to_integer(System.pid())}
 
     [
-      pools: WorkerPools.plan!(options),
-      health_file: if(options[:health_file], do: HealthFile.check!(options[:health_file])),
+      pools: Plan.plan!(options),
+      health_file: if(options[:health_file], do: Health.check!(options[:health_file])),
       who: Map.merge(who, milliseconds!(:ttl_ms, "KATHIKON_SESSION_TTL_MS", @ttl_ms)),
       trouble: struct!(Trouble, milliseconds!(:deploy_wait_ms, "KATHIKON_DEPLOY_WAIT_MS", @deploy_wait_ms)),
       workers: by_name,

@@ -1,4 +1,4 @@
-defmodule Kathikon.Shutdown do
+defmodule Kathikon.Signals do
   @moduledoc false
   # The shutdown state that all workers of a program share. A supervisor stops its children one at a
   # time, so without this state each worker would keep claiming until its turn, and then start a
