@@ -1,9 +1,9 @@
-export {Batch} from "./batch.js";
-export {Client} from "./client.js";
-export {Job, newJob} from "./job.js";
-export {WAITING} from "./selection.js";
-export {Spool} from "./spool.js";
-export {defineJob} from "./task.js";
+export {Batch} from "./producer/batch.js";
+export {Client} from "./producer/client.js";
+export {Job, newJob} from "./producer/job.js";
+export {WAITING} from "./producer/selection.js";
+export {Spool} from "./producer/spool.js";
+export {defineJob} from "./producer/task.js";
 export {
   Conflict,
   Discard,

@@ -6,8 +6,8 @@ import {Client, Snooze, defineJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode} from "./fake_node.mjs";
-import {laterBody} from "../lib/job.js";
-import {Lease} from "../lib/lease.js";
+import {laterBody} from "../lib/producer/job.js";
+import {Lease} from "../lib/handler/attempt.js";
 
 // Returns a running job whose node responds with `respond(request)`, and that node's requests.
 async function attemptOf(t, respond) {

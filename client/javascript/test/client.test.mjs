@@ -14,14 +14,14 @@ import {runInNewContext} from "node:vm";
 import {Client, Conflict, Discard, Full, Invalid, OutcomeUnknown, Refused, Retry, Snooze, Stopped, Unavailable, newJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
-import {idOfKey, laterBody} from "../lib/job.js";
-import {toJson} from "../lib/json.js";
-import {delayed, ofError, ofResult} from "../lib/outcome.js";
-import {authHeader} from "../lib/secret.js";
-import {parseUrl, settings} from "../lib/settings.js";
-import {cleanSetting} from "../lib/text.js";
-import {payload} from "../lib/typed.js";
-import {RetryPolicy} from "../lib/retry_policy.js";
+import {idOfKey, laterBody} from "../lib/producer/job.js";
+import {toJson} from "../lib/base/json.js";
+import {delayed, ofError, ofResult} from "../lib/handler/outcome.js";
+import {authHeader} from "../lib/base/secret.js";
+import {parseUrl, settings} from "../lib/base/settings.js";
+import {cleanSetting} from "../lib/base/text.js";
+import {payload} from "../lib/base/typed.js";
+import {RetryPolicy} from "../lib/transport/retry_policy.js";
 
 const factor = Number(process.env.KTH_TIME_FACTOR || 1);
 const hangMs = 60000 * factor; // the timeout of calls that must get an answer

@@ -8,9 +8,9 @@ import {Client, Full, Spool, defineJob, newJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
-import {Lease} from "../lib/lease.js";
-import {concurrencyOf, planPools} from "../lib/plan.js";
-import {shared} from "../lib/shared.js";
+import {Lease} from "../lib/handler/attempt.js";
+import {concurrencyOf, planPools} from "../lib/worker/plan.js";
+import {shared} from "../lib/base/shared.js";
 
 const misdirected = {name: "Invalid", message: /task charge names another client/};
 

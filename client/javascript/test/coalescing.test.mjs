@@ -7,7 +7,7 @@ import {join} from "node:path";
 import {test} from "node:test";
 import {Full, Invalid, OutcomeUnknown, newJob} from "kathikon";
 import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
-import {Coalescer} from "../lib/coalescer.js";
+import {Coalescer} from "../lib/transport/coalescer.js";
 
 const bulk = "/v1/jobs/enqueue";
 const stored = ({id}) => ({id, state: "available", outcome: "new"});

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import {spawnSync} from "node:child_process";
 import process from "node:process";
 import {test} from "node:test";
-import {Engine} from "../lib/engine.js";
-import {shared} from "../lib/shared.js";
-import {WatchedSession} from "../lib/watched_session.js";
+import {Engine} from "../lib/worker/engine.js";
+import {shared} from "../lib/base/shared.js";
+import {WatchedSession} from "../lib/watchdog/watched_session.js";
 
 const job = (attempt, limit, state) => ({id: "guess", claimed: {id: `${attempt} of ${limit}`, attempt, max_attempts: limit}, ...state});
 const ended = {ended: true};
@@ -84,8 +84,8 @@ test("an exit call in the application's crash listener is only a guess, unlike o
     ["uncaughtException", "throw new Error()", "guess"],
     ["unhandledRejection", "process.exit(1)", "certain"],
   ]) {
-    const script = `import {guardProcess} from "./guard.js";
-      import {shared} from "./shared.js";
+    const script = `import {guardProcess} from "./worker/guard.js";
+      import {shared} from "./base/shared.js";
       guardProcess();
       shared.workers.add({engine: {blame: (attempt, error, isCertain) => process.stdout.write(isCertain ? "certain" : "guess")}});
       process.on("${event}", () => process.exit(1));

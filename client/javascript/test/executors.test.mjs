@@ -6,9 +6,9 @@ import {closeSync, createReadStream, mkdtempSync, openSync, rmSync} from "node:f
 import {tmpdir} from "node:os";
 import process from "node:process";
 import {test} from "node:test";
-import {Executors} from "../lib/places.js";
-import {shared} from "../lib/shared.js";
-import {watchdogProgram} from "../lib/watchdog_bundle.js";
+import {Executors} from "../lib/worker/executors.js";
+import {shared} from "../lib/base/shared.js";
+import {watchdogProgram} from "../lib/watchdog/program.js";
 
 const timeout = 30000 * Number(process.env.KTH_TIME_FACTOR || 1);
 const handler = new URL("./keeps_forking.mjs", import.meta.url);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import {tmpdir} from "node:os";
 import {test} from "node:test";
-import {HealthFile} from "../lib/health_file.js";
+import {HealthFile} from "../lib/worker/health.js";
 
 test("an unusable path fails at startup, and later failures are logged once", (t) => {
   const directory = fs.mkdtempSync(`${tmpdir()}/kathikon-health-`);

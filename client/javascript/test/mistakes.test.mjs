@@ -4,7 +4,7 @@ import {test} from "node:test";
 import {inspect} from "node:util";
 import {Client, defineJob} from "kathikon";
 import {Worker} from "kathikon/worker";
-import {findProblem} from "../lib/validation.js";
+import {findProblem} from "../lib/producer/validation.js";
 import {clientOf, factor, fakeNode} from "./fake_node.mjs";
 
 test("a wrong type names its argument", async (t) => {

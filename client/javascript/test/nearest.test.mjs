@@ -1,8 +1,8 @@
 // Tests the choice of the nearest node, with a clock that only the fake nodes advance.
 import assert from "node:assert/strict";
 import {test} from "node:test";
-import {Endpoint} from "../lib/endpoint.js";
-import {Nearest} from "../lib/nearest.js";
+import {Endpoint} from "../lib/transport/connections.js";
+import {Nearest} from "../lib/transport/nearest.js";
 
 test("a client moves only to a ready node that is twice as near", async (t) => {
   let clock = 0;

@@ -1,7 +1,7 @@
 // Tests which Node.js options the helper processes inherit.
 import assert from "node:assert/strict";
 import {test} from "node:test";
-import {handlerOptions, networkOptions} from "../lib/node_options.js";
+import {handlerOptions, networkOptions} from "../lib/watchdog/node_options.js";
 
 for (const separator of ["=", " "]) {
   const words = (text) => text.replace(/=/g, separator).split(" ");

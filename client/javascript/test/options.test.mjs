@@ -9,8 +9,8 @@ import {Client, Conflict, Discard, JobFailed, defineJob, newJob} from "kathikon"
 import {node} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
 import steps from "./steps.mjs";
-import {Lease} from "../lib/lease.js";
-import {shared} from "../lib/shared.js";
+import {Lease} from "../lib/handler/attempt.js";
+import {shared} from "../lib/base/shared.js";
 
 const factor = Number(process.env.KTH_TIME_FACTOR || 1);
 const soon = {timeoutMs: 30000 * factor};

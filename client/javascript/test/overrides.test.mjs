@@ -4,7 +4,7 @@ import {test} from "node:test";
 import {defineJob, newJob} from "kathikon";
 import {recorded} from "kathikon/testing";
 import {Worker} from "kathikon/worker";
-import {idOfKey} from "../lib/job.js";
+import {idOfKey} from "../lib/producer/job.js";
 import {clientOf, fakeNode} from "./fake_node.mjs";
 
 // Returns a client and the bodies of its requests.

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import {test} from "node:test";
 import {setImmediate} from "node:timers/promises";
 import {Invalid, OutcomeUnknown} from "kathikon";
-import {now} from "../lib/clock.js";
-import {Pool} from "../lib/pool.js";
-import {WatchedSession, stoppingMs} from "../lib/watched_session.js";
+import {now} from "../lib/base/clock.js";
+import {Pool} from "../lib/worker/pool.js";
+import {WatchedSession, stoppingMs} from "../lib/watchdog/watched_session.js";
 
 const ignore = () => undefined;
 const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, opened: ignore, tell: ignore, ...options});

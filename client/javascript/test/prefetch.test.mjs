@@ -4,8 +4,8 @@ import process from "node:process";
 import {test} from "node:test";
 import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode, never, until} from "./fake_node.mjs";
-import {Claims} from "../lib/claims.js";
-import {Prefetch} from "../lib/prefetch.js";
+import {Claims} from "../lib/worker/claims.js";
+import {Prefetch} from "../lib/worker/prefetch.js";
 
 // Starts a worker, whose clock stands still until `run.passMs()` moves it. `respond(request)` can replace the node's
 // response. `run.outcomes` lists the outcomes that the node has accepted, as [id, verb].

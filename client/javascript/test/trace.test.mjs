@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import {test} from "node:test";
 import {clientOf, fakeNode} from "./fake_node.mjs";
-import {traced} from "../lib/trace.js";
+import {traced} from "../lib/handler/trace.js";
 
 /* global globalThis */
 // The providers that an OpenTelemetry SDK registers.

@@ -15,9 +15,9 @@ import {inspect} from "node:util";
 import {Worker as Thread} from "node:worker_threads";
 import {Client, Invalid, OutcomeUnknown, Unavailable} from "kathikon";
 import {checkingClientOf, clientOf, factor, fakeNode, hangMs, listen, until} from "./fake_node.mjs";
-import {NotHttp, ResponseParser} from "../lib/http1.js";
-import {Keeper} from "../lib/keeper.js";
-import {watchdogProgram} from "../lib/watchdog_bundle.js";
+import {NotHttp, ResponseParser} from "../lib/transport/http1.js";
+import {Keeper} from "../lib/watchdog/supervisor.js";
+import {watchdogProgram} from "../lib/watchdog/program.js";
 
 const [ours, theirs] = ["00000000000000aa", "00000000000000bb"];
 
@@ -131,7 +131,7 @@ test("the watchdog closes a session that it had not yet heard of when the worker
   const script = `
     import {writeSync} from "node:fs";
     import {Client} from "kathikon";
-    import {Keeper} from "../lib/keeper.js";
+    import {Keeper} from "../lib/watchdog/supervisor.js";
     const {_listen: listen} = Keeper.prototype;
     let watchdog;
     Keeper.prototype._listen = function (child) { listen.call(this, (watchdog = child)); };

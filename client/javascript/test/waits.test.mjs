@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {test} from "node:test";
 import {setImmediate} from "node:timers/promises";
 import {Client, TimeoutError, Unavailable} from "kathikon";
-import {sleep} from "../lib/sleep.js";
+import {sleep} from "../lib/base/sleep.js";
 
 // Returns a client with 200 waits that never end. Only the job "done" has completed, and a short poll takes no time.
 function crowded(t) {

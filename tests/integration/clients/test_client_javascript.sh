@@ -101,8 +101,8 @@ ipv6() {
 }
 
 generated() {
-  node node_modules/kathikon/bundle_watchdog.js | cmp - node_modules/kathikon/lib/watchdog_bundle.js ||
-    { echo 'watchdog_bundle.js is outdated: run make js-watchdog'; return 1; }
+  node node_modules/kathikon/bundle_watchdog.js | cmp - node_modules/kathikon/lib/watchdog/program.js ||
+    { echo 'watchdog/program.js is outdated: run make js-watchdog'; return 1; }
 }
 
 # The package has the server's version, in npm's notation.

@@ -1,6 +1,6 @@
 // Access tokens: reads and validates the token, which is sent only in the Authorization header.
 import fs from "node:fs";
-import {Invalid} from "./errors.js";
+import {Invalid} from "../errors.js";
 import {cleanSetting, variable} from "./text.js";
 import {addressOf} from "./typed.js";
 

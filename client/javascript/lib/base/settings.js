@@ -1,11 +1,11 @@
 // Connection settings, from options or the environment.
 import process from "node:process";
-import {Certificates} from "./certificates.js";
-import {Invalid} from "./errors.js";
+import {Invalid} from "../errors.js";
 import {checkNames, wrongType} from "./options.js";
 import {authHeader, secretOf} from "./secret.js";
 import {shared} from "./shared.js";
 import {cleanSetting, variable} from "./text.js";
+import {Certificates} from "./tls.js";
 import {addressOf, numberOf} from "./typed.js";
 
 const clientPort = 7600;

@@ -1,7 +1,7 @@
 // The text of settings, which the node, the CLI and all packages read alike. Errors never show a value, which may be a secret.
 import {existsSync} from "node:fs";
 import process from "node:process";
-import {Invalid} from "./errors.js";
+import {Invalid} from "../errors.js";
 
 const padding = /^[ \t-\r]+|[ \t-\r]+$/g;
 const strayCharacters = {

@@ -3,18 +3,19 @@
 "use strict";
 const {readFileSync} = require("node:fs");
 const {createRequire} = require("node:module");
-const {join} = require("node:path");
+const {join, posix} = require("node:path");
 
 const pathOf = (name) => join(__dirname, "..", name);
 
-// Returns a module, such as "./job.js", as the text of a function that takes `importModule` and returns the exports.
-// Line numbers stay the same.
+// Returns a module, such as "./producer/job.js", as the text of a function that takes `importModule` and returns the exports.
+// Line numbers stay the same, and imported paths become relative to lib/.
 function translate(name) {
   const exported = [];
   const body = readFileSync(pathOf(name), "utf8")
-    .replace(/^(import|export) (\w+|\{[^}]*\}) from ("[^"]+");/gm, (statement, keyword, names, from) => {
+    .replace(/^(import|export) (\w+|\{[^}]*\}) from "([^"]+)";/gm, (statement, keyword, names, from) => {
       if (keyword === "export") exported.push(...names.match(/\w+/g));
-      return `const ${names.replaceAll(" as ", ": ")} = importModule(${from});`;
+      const path = from.startsWith(".") ? `./${posix.join(name, "..", from)}` : from;
+      return `const ${names.replaceAll(" as ", ": ")} = importModule("${path}");`;
     })
     .replace(/^export ((?:class|const|(?:async )?function\*?) (\w+))/gm, (statement, declaration, declared) => {
       exported.push(declared);

@@ -2,17 +2,17 @@
 import {AsyncLocalStorage} from "node:async_hooks";
 import {getEventListeners} from "node:events";
 import process from "node:process";
+import {now} from "../base/clock.js";
+import {cut} from "../base/reason.js";
+import {shared} from "../base/shared.js";
+import {sleep} from "../base/sleep.js";
+import {payload} from "../base/typed.js";
+import {Stopped} from "../errors.js";
+import {clusterOf} from "../transport/routing.js";
 import {Checkpoint, clusterStore, saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
-import {now} from "./clock.js";
-import {clusterOf} from "./clusters.js";
-import {Stopped} from "./errors.js";
 import {callHook} from "./hooks.js";
 import {isOrdinaryFailure, withoutRetry} from "./outcome.js";
-import {cut} from "./reason.js";
 import {before, paged} from "./results.js";
-import {shared} from "./shared.js";
-import {sleep} from "./sleep.js";
-import {payload} from "./typed.js";
 
 const progressMs = 500; // minimum interval between progress reports
 const progressTimeoutMs = 2000;

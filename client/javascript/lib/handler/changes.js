@@ -1,5 +1,5 @@
 // Undoes a handler's changes to its arguments before a hook calls the handler again. The hook's own changes stay.
-import {isPlain} from "./json.js";
+import {isPlain} from "../base/json.js";
 
 const copyOf = (value) => (Array.isArray(value) ? [...value] : {...value});
 

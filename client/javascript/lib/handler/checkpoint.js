@@ -1,9 +1,9 @@
 // A running job's checkpoint, and the steps that are stored in it as a JSON object from names to results.
 import {Buffer} from "node:buffer";
-import {Full, Invalid, NotFound, Refused, isTransient} from "./errors.js";
-import {textOf, toJson} from "./json.js";
-import {checkNames} from "./options.js";
-import {payload} from "./typed.js";
+import {textOf, toJson} from "../base/json.js";
+import {checkNames} from "../base/options.js";
+import {payload} from "../base/typed.js";
+import {Full, Invalid, NotFound, Refused, isTransient} from "../errors.js";
 
 const checkpointBytes = 32768; // the cluster's limit
 const pauseMsMax = 5000; // between the tries of a save

@@ -1,8 +1,8 @@
 // Maps a handler's return value or error to a job outcome: an API verb and its request body.
 import {Buffer} from "node:buffer";
-import {toJson} from "./json.js";
-import {cut, reasonBytes, reasonOf, withCauses} from "./reason.js";
-import {safely} from "./safely.js";
+import {toJson} from "../base/json.js";
+import {cut, reasonBytes, reasonOf, withCauses} from "../base/reason.js";
+import {safely} from "../base/safely.js";
 
 const resultBytes = 65536; // the cluster's limit on a result
 const causeBytes = 200; // of a dropped result

@@ -1,8 +1,7 @@
 // Encodes the schedules and queue settings that Client.declare() applies.
-import {checkClient} from "./clusters.js";
-import {laterBody} from "./job.js";
-import {checkNames} from "./options.js";
-import {numberOf} from "./typed.js";
+import {checkNames} from "../base/options.js";
+import {numberOf} from "../base/typed.js";
+import {checkClient, laterBody} from "./job.js";
 
 const settingNames = {
   maxAttempts: "max_attempts", leaseMs: "lease_ms", executingMax: "executing_max", waitingMax: "waiting_max",

@@ -1,7 +1,7 @@
 // The client's methods that declare, inspect and manage queues, schedules and sets of jobs. index.d.ts is the API reference.
+import {checkNames} from "../base/options.js";
+import {NotFound} from "../errors.js";
 import {declarationBody} from "./declaration.js";
-import {NotFound} from "./errors.js";
-import {checkNames} from "./options.js";
 import {Selection, allStates, nonempty, rows} from "./selection.js";
 
 const pathOf = (kind, name, verb = "") => `/v1/${kind}/${encodeURIComponent(nonempty("name", name))}${verb}`;

@@ -1,6 +1,6 @@
 // Lists, counts and changes the jobs that match a filter. index.d.ts is the API reference.
-import {NotFound} from "./errors.js";
-import {checkNames} from "./options.js";
+import {checkNames} from "../base/options.js";
+import {NotFound} from "../errors.js";
 
 export const WAITING = Object.freeze(["scheduled", "retryable", "available"]);
 const final = ["completed", "discarded", "cancelled"];

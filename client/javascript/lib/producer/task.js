@@ -1,7 +1,7 @@
 // Task definitions, which can name their client. index.d.ts is the API reference.
+import {wrongType} from "../base/options.js";
 import {Client} from "./client.js";
 import {DefinedJob, bodyOf, taskClient} from "./job.js";
-import {wrongType} from "./options.js";
 
 let defaultClient; // created on first use, because a program can load its environment after it has defined its tasks
 

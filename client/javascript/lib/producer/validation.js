@@ -1,6 +1,6 @@
 // The cluster's rules for a new job. Only the spool applies them, because a node checks every other job.
 import {Buffer} from "node:buffer";
-import {textOf} from "./json.js";
+import {textOf} from "../base/json.js";
 
 const dayMs = 86400000;
 const delayMsMax = 3650 * dayMs;

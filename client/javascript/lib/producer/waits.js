@@ -1,6 +1,6 @@
 // Waits for jobs and batches over a bounded number of connections. The first waits each hold a long poll. Further waits
 // take turns with short polls, so that they do not starve behind waits that never end.
-import {Unavailable} from "./errors.js";
+import {Unavailable} from "../errors.js";
 
 const pollsMax = 32; // of each kind
 const longMs = 30000; // short enough for proxies
@@ -12,7 +12,7 @@ const timerMsMax = 2 ** 31 - 1;
 export const isFinished = (/** @type {{state: string}} */ {state}) => ["completed", "cancelled", "discarded", "succeeded", "failed"].includes(state);
 
 export class Waits {
-  constructor(/** @type {import("./transport.js").Transport} */ transport) {
+  constructor(/** @type {import("../transport/transport.js").Transport} */ transport) {
     this.transport = transport;
     this.polls = {long: 0, short: 0};
     /** @type {Set<Waiter>} */ this.queue = new Set();

@@ -1,7 +1,7 @@
 // Request coalescing: concurrent calls share one bulk request. A call is sent in the same iteration of the event loop,
 // unless two requests are already in flight.
 import {setImmediate} from "node:timers/promises"; // unlike the global function, a test's fake timers leave this one alone
-import {unlessAborted} from "./sleep.js";
+import {unlessAborted} from "../base/sleep.js";
 
 const flightsMax = 2;
 // A call waits at most 1 ms for each request in flight, so a stalled cluster gets new connections ever more slowly.

@@ -6,14 +6,14 @@
 // - stale: a pooled connection was closed, usually because it had been idle.
 // - wrongPort: the address names the node's other port.
 // - better: the endpoint that responded while this one was silent.
-import {Connection} from "./connection.js";
-import {Invalid, KathikonError} from "./errors.js";
+import {tokenWithheld} from "../base/secret.js";
+import {httpPortOffset} from "../base/settings.js";
+import {sleep} from "../base/sleep.js";
+import {addressOf} from "../base/typed.js";
+import {Invalid, KathikonError} from "../errors.js";
 import {NotHttp, encodeRequest} from "./http1.js";
-import {confirmRejection, mayHaveSeveralAddresses} from "./lookup.js";
-import {tokenWithheld} from "./secret.js";
-import {httpPortOffset} from "./settings.js";
-import {sleep} from "./sleep.js";
-import {addressOf} from "./typed.js";
+import {confirmRejection, mayHaveSeveralAddresses} from "./resolver.js";
+import {Connection} from "./streams.js";
 
 const idleMax = 256; // maximum idle connections
 const freshMs = 2000; // a firewall may have dropped a connection that has been idle for longer

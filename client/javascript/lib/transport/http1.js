@@ -1,7 +1,7 @@
 // HTTP/1.1 messages (RFC 9112). The package does not use node:http, which needs several times as much CPU time for a
 // small request.
 import {Buffer} from "node:buffer";
-import {addressOf} from "./typed.js";
+import {addressOf} from "../base/typed.js";
 
 const headBytesMax = 65536; // the limit on a response's head, and on each line of the chunked encoding
 const noBytes = Buffer.alloc(0);

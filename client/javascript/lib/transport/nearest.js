@@ -1,6 +1,6 @@
 // Latency-based node selection. While a client is in use, it times its nodes in the background, and moves to a node that
 // is twice as near. Clients that are equally far from all nodes stay spread over them.
-import {Endpoint} from "./endpoint.js";
+import {Endpoint} from "./connections.js";
 
 const firstMs = 1000; // a program that uses its client for less time sends no probes
 const everyMs = 60000; // the interval quadruples up to this time, because a survey can fail while a program starts

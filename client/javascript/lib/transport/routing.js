@@ -1,10 +1,7 @@
 // Keeps the jobs and leases of different clusters apart.
-import {resolve} from "node:path";
-import {Invalid} from "./errors.js";
-import {taskClient, whole} from "./job.js";
-import {shared} from "./shared.js";
+import {shared} from "../base/shared.js";
 
-const overlap = (ours, theirs) => ours.some(({host, port}) => theirs.some((node) => node.host === host && node.port === port));
+export const overlap = (ours, theirs) => ours.some(({host, port}) => theirs.some((node) => node.host === host && node.port === port));
 
 // Returns what a client knows about its cluster, in a form that can be sent to a handler's thread or process.
 export const clusterOf = ({transport: {cluster, settings: {nodes, isNamedByTask}}}) => ({id: cluster, nodes, isNamedByTask});
@@ -34,15 +31,3 @@ export function attemptOn(client) {
   if (!attempt || attempt.ended) return null;
   return isSame(attempt.cluster, clusterOf(client)) ? attempt : null;
 }
-
-function checkDestination(given, isRight) {
-  const {worker, [taskClient]: client} = whole(given);
-  if (!client || isRight(client)) return given;
-  throw new Invalid(`task ${worker} names another client, so no worker would find its job here; use the task's client`, {field: "client"});
-}
-
-// Returns the job. Throws Invalid if its task names a client that shares no address with this client.
-export const checkClient = (job, {transport}) => checkDestination(job, (own) => overlap(own.transport.settings.nodes, transport.settings.nodes));
-
-// Returns the job. Throws Invalid if its task names a client that does not use this spool.
-export const checkSpool = (job, {folder}) => checkDestination(job, (own) => own._canSpool() && resolve(own.spool.folder) === resolve(folder));

@@ -2,7 +2,7 @@
 import net from "node:net";
 import tls from "node:tls";
 import {ResponseParser} from "./http1.js";
-import {lookup} from "./lookup.js";
+import {lookup} from "./resolver.js";
 
 const keepAliveMs = 1000; // the idle time before TCP keep-alive probes, as in node:http
 

@@ -1,17 +1,17 @@
-// The watchdog's program; keeper.js starts it. It renews leases even while a handler blocks the event loop, polls for
+// The watchdog's program; supervisor.js starts it. It renews leases even while a handler blocks the event loop, polls for
 // control requests, and reports a crash if the worker's process dies.
 //
-// The worker runs the copy in watchdog_bundle.js. After changing this module or one that it imports, run `make js-watchdog`.
+// The worker runs the copy in program.js. After changing this module or one that it imports, run `make js-watchdog`.
 import fs from "node:fs";
 import {devNull} from "node:os";
 import process from "node:process";
 import {setImmediate} from "node:timers";
 import {parentPort} from "node:worker_threads";
-import {ForwardedCertificates} from "./certificates.js";
-import {now} from "./clock.js";
-import {seed} from "./lookup.js";
+import {now} from "../base/clock.js";
+import {ForwardedCertificates} from "../base/tls.js";
+import {seed} from "../transport/resolver.js";
+import {Transport} from "../transport/transport.js";
 import {isSuspended, killSession} from "./subprocesses.js";
-import {Transport} from "./transport.js";
 import {WatchedSession} from "./watched_session.js";
 
 const port = parentPort || process;
@@ -80,7 +80,7 @@ function checkHealth(ids, requeues) {
     Promise.any(onePerClient.map((watched) => watched.seemsHealthy(id, last.reason, requeues))).catch(() => false)));
 }
 
-// Returns the worker's crash report, or the replacement that the jobs' histories call for; see blame.js.
+// Returns the worker's crash report, or the replacement that the jobs' histories call for; see crash_rule.js.
 async function chooseReport() {
   if ((await checkHealth(last.lastAttempts || [], lastFreeRequeues)).includes(true)) return {...last, job: "none"};
   return last.ifAllHealthy && !(await checkHealth(last.held, freeRequeues)).includes(false) ? last.ifAllHealthy : last;

@@ -1,7 +1,7 @@
 // Inspects processes, and kills those that a handler has started.
 import {readFileSync, readdirSync} from "node:fs";
 import process from "node:process";
-import {safely} from "./safely.js";
+import {safely} from "../base/safely.js";
 
 const roundsMax = 100; // how many times to look for processes that started during the previous search
 

@@ -1,11 +1,11 @@
-// Supervises the watchdog, a helper process that runs watchdog.js.
+// Supervises the watchdog, a helper process that runs process.js.
 import {spawn} from "node:child_process";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
-import {now} from "./clock.js";
-import {lastKnown} from "./lookup.js";
+import {now} from "../base/clock.js";
+import {lastKnown} from "../transport/resolver.js";
 import {networkOptions} from "./node_options.js";
-import {watchdogProgram} from "./watchdog_bundle.js";
+import {watchdogProgram} from "./program.js";
 
 // Set in the environment of helper processes. In a single-executable application, starting a helper runs the
 // application again, and Worker uses this variable to detect that and exit.

@@ -1,6 +1,6 @@
 // The watchdog's work for one pool: heartbeats, polls for control requests, time limits and the crash report.
-import {now} from "./clock.js";
-import {Conflict, NotFound} from "./errors.js";
+import {now} from "../base/clock.js";
+import {Conflict, NotFound} from "../errors.js";
 
 const controlPollMs = 20000; // interval between polls for control requests
 export const stoppingMs = 30000; // a job keeps its lease for at most this long after its time limit

@@ -1,12 +1,12 @@
 // One run of a worker: its pools, and the watchdog, executors and grace period that they share.
-import {crashReport} from "./blame.js";
-import {isEquivalent} from "./clusters.js";
-import {Keeper} from "./keeper.js";
-import {Executors} from "./places.js";
+import {reasonOf} from "../base/reason.js";
+import {shared} from "../base/shared.js";
+import {isEquivalent} from "../transport/routing.js";
+import {crashReport} from "../watchdog/crash_rule.js";
+import {Keeper} from "../watchdog/supervisor.js";
+import {Executors} from "./executors.js";
 import {nameOf} from "./plan.js";
 import {Pool} from "./pool.js";
-import {reasonOf} from "./reason.js";
-import {shared} from "./shared.js";
 
 const cleanupMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
 

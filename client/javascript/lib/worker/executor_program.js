@@ -1,4 +1,4 @@
-// The program that runs handler modules in a thread or a child process; places.js starts it. It is a string,
+// The program that runs handler modules in a thread or a child process; executors.js starts it. It is a string,
 // because bundlers rewrite functions, so it cannot contain template literals. It runs both as a script and as an ES module.
 export const executorProgram = String.raw`
 Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) => import("node:" + name))).then((builtins) => {
@@ -150,7 +150,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     } else if (attempt && !attempt.ended && origin !== "unhandledRejection") notify({uncaught: describe(error)}); // the module has its own listener
   });
 
-  if (process.env.KTH_JS_SECOND === "bun") delete process.env.BUN_BE_BUN; // see keeper.js
+  if (process.env.KTH_JS_SECOND === "bun") delete process.env.BUN_BE_BUN; // see supervisor.js
   delete process.env.KTH_JS_SECOND;
   // The thread's /proc path distinguishes its child processes from those of other threads.
   if (parentPort && fs.existsSync("/proc/thread-self")) notify({task: fs.readlinkSync("/proc/thread-self")});

@@ -4,13 +4,13 @@
 import {spawn} from "node:child_process";
 import process from "node:process";
 import {Worker as Thread} from "node:worker_threads";
-import {saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
+import {checkNames} from "../base/options.js";
+import {shared} from "../base/shared.js";
+import {saveOptionsOf, stepOptionsOf} from "../handler/checkpoint.js";
+import {handlerOptions} from "../watchdog/node_options.js";
+import {descendantsOf, kill, killSession} from "../watchdog/subprocesses.js";
+import {helperVariables} from "../watchdog/supervisor.js";
 import {executorProgram} from "./executor_program.js";
-import {helperVariables} from "./keeper.js";
-import {handlerOptions} from "./node_options.js";
-import {checkNames} from "./options.js";
-import {shared} from "./shared.js";
-import {descendantsOf, kill, killSession} from "./subprocesses.js";
 
 // Returns the functions that a thread or process can call. Its steps and saves are never part of a transaction.
 const servicesOf = (lease) => ({

@@ -1,5 +1,5 @@
 // Stops the handlers whose leases have expired without a renewal. One timer serves all leases of a pool.
-import {now} from "./clock.js";
+import {now} from "../base/clock.js";
 
 const marginMs = 500; // a lease is counted from when its request was sent, so it really ends a little later
 // The watchdog's time to answer is counted in short waits, so that a blocked event loop does not use it up.

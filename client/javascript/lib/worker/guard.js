@@ -1,12 +1,12 @@
 // Limits the damage that application code can do to the worker's other jobs.
 //
 // An unhandled rejection or a call to process.exit() in a handler fails only that handler's attempt. An uncaught
-// exception still ends the process, because Node.js cannot safely resume after one. In that case, blame.js decides
+// exception still ends the process, because Node.js cannot safely resume after one. In that case, crash_rule.js decides
 // which jobs spend an attempt. If the program continues after the exception, the handler is asked to stop.
 import modules from "node:module";
 import process from "node:process";
 import {setImmediate} from "node:timers";
-import {shared} from "./shared.js";
+import {shared} from "../base/shared.js";
 
 const handlesExceptions = () => process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback();
 

@@ -1,8 +1,8 @@
 // The health file, whose existence and modification time tell a probe that the worker's event loop is running.
 import fs from "node:fs";
 import {resolve} from "node:path";
-import {newId} from "./job.js";
-import {safely} from "./safely.js";
+import {safely} from "../base/safely.js";
+import {newId} from "../producer/job.js";
 
 const touchMs = 2000;
 

@@ -1,7 +1,7 @@
 // Divides a worker's queues among its pools. It does no I/O.
-import {isEquivalent, sharesCluster} from "./clusters.js";
-import {isPlain} from "./json.js";
-import {addressOf, countOf} from "./typed.js";
+import {isPlain} from "../base/json.js";
+import {addressOf, countOf} from "../base/typed.js";
+import {isEquivalent, sharesCluster} from "../transport/routing.js";
 
 export const defaultConcurrency = 4;
 const poolsMax = 64;

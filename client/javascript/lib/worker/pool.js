@@ -6,21 +6,21 @@ import {randomBytes} from "node:crypto";
 import {hostname} from "node:os";
 import process from "node:process";
 import {setImmediate} from "node:timers/promises";
+import {now} from "../base/clock.js";
+import {cut, reasonOf} from "../base/reason.js";
+import {safely} from "../base/safely.js";
+import {shared} from "../base/shared.js";
+import {addressOf} from "../base/typed.js";
+import {KathikonError, NotFound, Stopped, isTransient} from "../errors.js";
+import {Lease} from "../handler/attempt.js";
+import {delayed, ofStop} from "../handler/outcome.js";
+import {newId} from "../producer/job.js";
+import {stoppingMs} from "../watchdog/watched_session.js";
 import {Claims} from "./claims.js";
-import {now} from "./clock.js";
-import {KathikonError, NotFound, Stopped, isTransient} from "./errors.js";
 import {Expiry} from "./expiry.js";
-import {newId} from "./job.js";
-import {Lease} from "./lease.js";
-import {delayed, ofStop} from "./outcome.js";
 import {nameOf} from "./plan.js";
 import {Prefetch} from "./prefetch.js";
-import {cut, reasonOf} from "./reason.js";
 import {Reporter} from "./reporter.js";
-import {safely} from "./safely.js";
-import {shared} from "./shared.js";
-import {addressOf} from "./typed.js";
-import {stoppingMs} from "./watched_session.js";
 
 const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
 const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short

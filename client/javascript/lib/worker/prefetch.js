@@ -1,6 +1,6 @@
 // Prefetching: a buffer of claimed jobs that wait for a free slot. The buffer grows only while claims come back full and
 // handlers are quick, and it is emptied as soon as a job has waited too long.
-import {now} from "./clock.js";
+import {now} from "../base/clock.js";
 
 const workMs = 5; // the buffer holds at most as many jobs as the handlers finish in this time
 const bytesMax = 4 << 20;

@@ -1,8 +1,8 @@
 // Reports the outcomes of jobs. Completions and releases that are ready at the same time share a request.
-import {Coalescer} from "./coalescer.js";
-import {Invalid, Refused, isTransient} from "./errors.js";
-import {textOf} from "./json.js";
-import {afterRejection} from "./outcome.js";
+import {textOf} from "../base/json.js";
+import {Invalid, Refused, isTransient} from "../errors.js";
+import {afterRejection} from "../handler/outcome.js";
+import {Coalescer} from "../transport/coalescer.js";
 
 const pauseMsMax = 5000;
 // The retries of large results take turns. If they all shared a narrow link, they would all time out again.

@@ -1,29 +1,29 @@
 // The public worker API: handlers, events and shutdown. worker.d.ts is the API reference.
 import {EventEmitter} from "node:events";
 import process from "node:process";
-import {Changes} from "./changes.js";
-import {Client} from "./client.js";
-import {spansClusters} from "./clusters.js";
-import {recognizeCopies} from "./copies.js";
+import {recognizeCopies} from "../base/copies.js";
+import {checkFunctions, checkNames} from "../base/options.js";
+import {reasonOf} from "../base/reason.js";
+import {safely} from "../base/safely.js";
+import {shared} from "../base/shared.js";
+import {variable} from "../base/text.js";
+import {countOf, numberOf} from "../base/typed.js";
+import {Stopped} from "../errors.js";
+import {leaseOf} from "../handler/attempt.js";
+import {Changes} from "../handler/changes.js";
+import {callHook} from "../handler/hooks.js";
+import {droppedCause, notGenerator, ofDropped, ofError, ofResult} from "../handler/outcome.js";
+import {traced} from "../handler/trace.js";
+import {Client} from "../producer/client.js";
+import {DefinedJob, taskClient} from "../producer/job.js";
+import {spansClusters} from "../transport/routing.js";
+import {mark} from "../watchdog/supervisor.js";
 import {Engine} from "./engine.js";
-import {Stopped} from "./errors.js";
 import {guardProcess} from "./guard.js";
 import {callerOf, Handlers} from "./handlers.js";
-import {HealthFile} from "./health_file.js";
-import {callHook} from "./hooks.js";
-import {mark} from "./keeper.js";
-import {DefinedJob, taskClient} from "./job.js";
-import {checkFunctions, checkNames} from "./options.js";
-import {leaseOf} from "./lease.js";
-import {droppedCause, notGenerator, ofDropped, ofError, ofResult} from "./outcome.js";
+import {HealthFile} from "./health.js";
 import {concurrencyOf, defaultConcurrency, describePools, planPools, warningsOf} from "./plan.js";
-import {reasonOf} from "./reason.js";
-import {safely} from "./safely.js";
-import {shared} from "./shared.js";
-import {withSignals} from "./shutdown.js";
-import {traced} from "./trace.js";
-import {variable} from "./text.js";
-import {countOf, numberOf} from "./typed.js";
+import {withSignals} from "./signals.js";
 
 const deliberate = ["Retry", "Snooze", "Discard"]; // deliberate control flow, which does not emit "failed"
 const workerOptions = ["client", "queues", "concurrency", "prefetch", "graceMs", "around", "transaction", "name", "log", "healthFile", "maxJobsPerThread"];
@@ -92,7 +92,7 @@ export class Worker extends EventEmitter {
     checkFunctions({onDiscard});
     const {name, options} = job instanceof DefinedJob ? job : {name: job, options: {}};
     if (typeof handler !== "function" && !(handler instanceof URL)) throw new TypeError(`${name}: the handler must be a function or the URL of a module`);
-    if (asProcess && !(handler instanceof URL)) throw new TypeError(`${name}: {process: true} requires a module, such as new URL("./handler.js", import.meta.url)`);
+    if (asProcess && !(handler instanceof URL)) throw new TypeError(`${name}: {process: true} requires a module, such as new URL("../handler.js", import.meta.url)`);
     if (!Array.isArray(discardOn) || discardOn.some((kind) => typeof kind !== "function")) throw new TypeError(`${name}: discardOn must be an array of error classes`);
     this.handlers.add(name, {
       handler, timeLimitMs: countOf(timeLimitMs, "timeLimitMs", 1, {endless: true}), discardOn, backoffMs: backoffOf(name, backoffMs), onDiscard, asProcess,
@@ -160,7 +160,7 @@ export class Worker extends EventEmitter {
   }
 
   async _work(embedded) {
-    if (process.env[mark]) process.exit(); // see keeper.js
+    if (process.env[mark]) process.exit(); // see supervisor.js
     const {name, prefetch, maxJobsPerThread} = this;
     const tasks = this.handlers.serve();
     const ttlMs = msOf("KATHIKON_SESSION_TTL_MS", ttlMsMin, ttlMsMax);

@@ -5,7 +5,7 @@ import process from "node:process";
 import {createInterface} from "node:readline";
 import {setTimeout as sleep} from "node:timers/promises";
 import {Client, Full, OutcomeUnknown, ResultsGone, Unavailable, newJob} from "../../../../client/javascript/lib/index.js";
-import {leaseOf} from "../../../../client/javascript/lib/lease.js";
+import {leaseOf} from "../../../../client/javascript/lib/handler/attempt.js";
 import {Worker} from "../../../../client/javascript/lib/worker.js";
 
 const client = new Client();
