@@ -1,8 +1,14 @@
 """Client and worker for Kathikon, a replicated job queue."""
-from .attempt import Attempt, current, step, step_async
-from .batch import Batch
-from .client import Client
-from .declaration import Change, Cron, QueueSettings
+from ._handler.attempt import Attempt, current, step, step_async
+from ._handler.results import Outcome, Results
+from ._producer.batch import Batch
+from ._producer.client import Client
+from ._producer.declaration import Change, Cron, QueueSettings
+from ._producer.job import Job, Made, NewJob, OptionArguments, Options
+from ._producer.selection import WAITING, BulkResult, Selection
+from ._producer.spool import Spool
+from ._producer.task import Task, task
+from ._worker.worker import Worker, stop_workers
 from .errors import (
     Conflict,
     Discard,
@@ -20,12 +26,6 @@ from .errors import (
     Stopped,
     Unavailable,
 )
-from .job import Job, Made, NewJob, OptionArguments, Options
-from .results import Outcome, Results
-from .selection import WAITING, BulkResult, Selection
-from .spool import Spool
-from .task import Task, task
-from .worker import Worker, stop_workers
 
 __version__ = "0.11.0.dev0"
 

@@ -8,10 +8,12 @@ import os
 import sys
 import threading
 
-from . import django, flags, logs
-from .client import Client
+from . import flags
+from ._base import logs
+from ._producer.client import Client
+from ._worker import django
+from ._worker.worker import Worker
 from .errors import Error
-from .worker import Worker
 
 
 def main() -> int:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from .plan import CONCURRENCY
-from .worker import GRACE
+from ._worker.plan import CONCURRENCY
+from ._worker.worker import GRACE
 
 
 class _OneValue(Action):

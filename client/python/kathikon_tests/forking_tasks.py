@@ -9,9 +9,10 @@ import tempfile
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
 
-from kathikon import beside, task
+from kathikon import task
+from kathikon._watchdog import supervisor
 
-beside.START_TIMEOUT = 600  # even on a busy machine, the watchdog must be a process and not a thread
+supervisor.START_TIMEOUT = 600  # even on a busy machine, the watchdog must be a process and not a thread
 FORK = multiprocessing.get_context("fork")
 PLACES = ("thread", "async", "process")
 

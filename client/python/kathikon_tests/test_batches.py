@@ -4,7 +4,7 @@ import unittest
 
 import jobs_of_tests as jobs
 from kathikon import Attempt, Client, Conflict, NewJob, Worker
-from kathikon.attempt import running
+from kathikon._handler.attempt import running
 from kathikon.testing import node
 
 DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))

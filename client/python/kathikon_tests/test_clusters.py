@@ -4,8 +4,8 @@ from hashlib import sha256
 from unittest import mock
 
 from kathikon import Client, Worker, task
-from kathikon.routing import task_clients
-from kathikon.task import tasks
+from kathikon._producer.task import tasks
+from kathikon._transport.routing import task_clients
 from kathikon.testing import node
 from .test_worker import FACTOR, within
 

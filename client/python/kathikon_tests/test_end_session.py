@@ -4,7 +4,7 @@ import select
 import subprocess
 import unittest
 
-from kathikon.keeper import end_session
+from kathikon._watchdog.process import end_session
 
 DEADLINE = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))
 # timeout(1) starts a process group of its own. Each forked shell keeps stdout open until stdin closes.

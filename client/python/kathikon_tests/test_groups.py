@@ -41,7 +41,7 @@ class GroupsTest(unittest.TestCase):
     def test_a_checkpoint_survives_a_snooze(self):
         self.assertEqual(jobs.export.enqueue().result(PATIENCE), 2)
 
-    @mock.patch("kathikon.processes.STOP_TIME", PATIENCE)
+    @mock.patch("kathikon._worker.processes.STOP_TIME", PATIENCE)
     def test_a_cancelled_handler_process_runs_its_cleanup_step(self):
         file = self.enterContext(tempfile.NamedTemporaryFile())
         returns, raises = jobs.refund.enqueue(), jobs.refund_async.enqueue(file.name)
@@ -53,7 +53,7 @@ class GroupsTest(unittest.TestCase):
         saved = self.client.request("GET", f"/v1/jobs/{returns.id}/checkpoint")["checkpoint"]
         self.assertEqual((saved, file.read()), ({"refund": "refunded"}, b"refunded"))
 
-    @mock.patch("kathikon.processes.STOP_TIME", PATIENCE)
+    @mock.patch("kathikon._worker.processes.STOP_TIME", PATIENCE)
     def test_a_save_without_the_lease_stops_the_handler(self):
         for task in jobs.fenced, jobs.fenced_in_process:
             with self.subTest(task.name), tempfile.NamedTemporaryFile() as file:

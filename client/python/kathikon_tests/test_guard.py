@@ -101,7 +101,7 @@ class GuardTest(Case):
 
     def test_producers_workers_and_watchdogs_accept_an_ipv6_address(self):
         url = os.environ["KATHIKON_URL"].replace("127.0.0.1", "[::ffff:127.0.0.1]")  # this works even if loopback has no ::1
-        with Client(url) as client, mock.patch("kathikon.beside.CONTROL_POLL", 0.1), Worker(client, ["unruly"]) as worker:
+        with Client(url) as client, mock.patch("kathikon._watchdog.supervisor.CONTROL_POLL", 0.1), Worker(client, ["unruly"]) as worker:
             self.assertEqual(client.enqueue(tasks.add.job(1, 2)).result(DEADLINE), 3)
             client.request("POST", f"/v1/sessions/{worker._engine.pools[0]._session}/quiet")
             self.wait_until(lambda: worker._engine.pools[0]._quiet)
@@ -142,7 +142,8 @@ with Worker(queues=["embedded"], grace=3600) as embedded:
     def test_finally_blocks_run_when_the_grace_period_is_over(self):
         program = self.start("-c", f"""
 import unruly_tasks
-from kathikon import Worker, engine, processes
+from kathikon import Worker
+from kathikon._worker import engine, processes
 engine.SHORT_WAIT = processes.STOP_TIME = {DEADLINE}
 Worker(grace=0.5).run()
 """)
@@ -154,7 +155,8 @@ Worker(grace=0.5).run()
 
     def test_the_output_log_and_exit_handlers_of_a_child_process_are_kept(self):
         program = self.start("-c", f"""
-from kathikon import __main__, processes
+from kathikon import __main__
+from kathikon._worker import processes
 processes.EXIT_TIME = {DEADLINE}
 __main__.main()
 """, "unruly_tasks")

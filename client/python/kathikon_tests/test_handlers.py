@@ -7,7 +7,7 @@ import unittest
 from unittest import mock
 
 from kathikon import Worker, task
-from kathikon.task import tasks
+from kathikon._producer.task import tasks
 from kathikon.testing import node
 
 HANG = 30 * int(os.environ.get("KTH_TIME_FACTOR", "1"))

@@ -11,9 +11,10 @@ from contextlib import suppress
 from pathlib import Path
 from unittest import mock
 
-from kathikon import Client, NewJob, coalescer, resolver
-from kathikon.settings import Node
-from kathikon.transport import Transport
+from kathikon import Client, NewJob
+from kathikon._base.settings import Node
+from kathikon._transport import coalescer, resolver
+from kathikon._transport.transport import Transport
 from .test_coalescer import BULK, stored
 from .test_transport import HANG, Case, MadeUpNode
 
@@ -31,7 +32,7 @@ print(imports)
 # The import of opentelemetry.propagate cannot finish before the fork has begun.
 FORK_DURING_IMPORT = """
 import os, signal, sys, threading, opentelemetry.trace
-from kathikon import trace
+from kathikon._handler import trace
 importing, forking = threading.Event(), threading.Event()
 os.register_at_fork(before=forking.set)
 sys.setswitchinterval(1000)

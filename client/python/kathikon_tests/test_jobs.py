@@ -14,12 +14,12 @@ from unittest import mock
 from uuid import uuid4
 
 import kathikon
-from kathikon.attempt import FIELDS, Attempt
-from kathikon.job import at_ms, id_of_key
-from kathikon.task import tasks
+from kathikon._handler.attempt import FIELDS, Attempt
+from kathikon._producer.job import at_ms, id_of_key
+from kathikon._producer.task import tasks
+from kathikon._producer.validation import find_problem
+from kathikon._transport.transport import RetryPolicy, to_json
 from kathikon.testing import recorded
-from kathikon.transport import RetryPolicy, to_json
-from kathikon.validation import find_problem
 
 
 def send_mail(to: str, *, template: str = "hello", **more: int) -> str:
@@ -87,7 +87,7 @@ class JobTest(unittest.TestCase):
         self.start_worker()
 
     def start_worker(self):
-        with mock.patch("kathikon.worker.Engine"), kathikon.Worker():
+        with mock.patch("kathikon._worker.worker.Engine"), kathikon.Worker():
             pass
 
     def test_a_factory_can_run_again_but_cannot_displace_a_different_closure(self):

@@ -2,7 +2,7 @@
 import unittest
 from unittest import mock
 
-from kathikon.lease_timer import UNANSWERED_MAX, LeaseTimer
+from kathikon._worker.leases import UNANSWERED_MAX, LeaseTimer
 
 
 class LeaseTimerTest(unittest.TestCase):

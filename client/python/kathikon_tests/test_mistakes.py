@@ -12,7 +12,7 @@ from unittest import mock
 from uuid import uuid4
 
 from kathikon import Client, JobFailed, NewJob, Unavailable, task
-from kathikon.task import tasks
+from kathikon._producer.task import tasks
 from kathikon.testing import node, recorded
 
 FAILING_TASKS = """from kathikon import task

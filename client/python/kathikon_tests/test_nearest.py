@@ -3,8 +3,8 @@ import math
 import unittest
 from unittest import mock
 
-from kathikon import nearest
-from kathikon.settings import Node, Settings
+from kathikon._base.settings import Node, Settings
+from kathikon._transport import nearest
 
 SETTINGS = Settings((Node("127.0.0.1", 0), Node("127.0.0.1", 1)))
 

@@ -16,7 +16,7 @@ from unittest import mock
 
 import jobs_of_tests as jobs
 from kathikon import Client, JobFailed, NewJob, NotFound, Worker, task
-from kathikon.task import tasks
+from kathikon._producer.task import tasks
 from kathikon.testing import _port, node
 
 early = Client()  # as at the top of an application's module
@@ -165,14 +165,14 @@ class FinalFailureTest(Case):
         with self.assertLogs("kathikon"), Worker(self.client, ["overdue"]):
             self.assertEqual(self.seen.get(timeout=PATIENCE), ("time limit", "discarded"))
 
-    @mock.patch("kathikon.slots.OVERDUE_TIME", 3600)
+    @mock.patch("kathikon._worker.slots.OVERDUE_TIME", 3600)
     def test_a_killed_process_frees_its_job_at_once_and_for_good_after_an_unsavable_step(self):
         self.enterContext(mock.patch.object(jobs.unsavable_spin, "manner", replace(jobs.unsavable_spin.manner, time_limit=FACTOR)))
         with self.assertLogs("kathikon"), Worker(self.client, ["spins"]):
             job = jobs.unsavable_spin.enqueue()
             self.assertEqual((self.reason(job), self.client.get(job.id)["attempts"]), ("time limit", 1))
 
-    @mock.patch("kathikon.slots.OVERDUE_TIME", 0.01)
+    @mock.patch("kathikon._worker.slots.OVERDUE_TIME", 0.01)
     def test_a_hung_handler_gives_up_its_lease_and_its_slot_only_once(self):
         go = threading.Event()
         self.addCleanup(go.set)
@@ -209,7 +209,7 @@ class KeeperTest(Case):
                 self.assertEqual(jobs.nap.enqueue(jobs.OVER_LEASE).result(PATIENCE), jobs.OVER_LEASE)
         self.assertRegex("\n".join(logged.output), "cannot start the watchdog process")
 
-    @mock.patch("kathikon.beside.START_TIMEOUT", PATIENCE)
+    @mock.patch("kathikon._watchdog.supervisor.START_TIMEOUT", PATIENCE)
     def test_another_keeper_begins_when_one_was_killed(self):
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["python"]) as worker:
             job = jobs.nap.enqueue(1.5 * jobs.LEASE)

@@ -3,7 +3,7 @@ import asyncio
 import json
 import unittest
 
-from kathikon.reporter import Reporter
+from kathikon._worker.reporter import Reporter
 
 
 class ReporterTest(unittest.IsolatedAsyncioTestCase):

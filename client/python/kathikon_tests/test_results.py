@@ -6,8 +6,10 @@ import unittest
 from unittest import mock
 
 import jobs_of_tests as jobs
-from kathikon import Client, JobFailed, ResultDropped, Results, ResultsGone, Unavailable, Worker, results, waits
-from kathikon.http1 import now
+from kathikon import Client, JobFailed, ResultDropped, Results, ResultsGone, Unavailable, Worker
+from kathikon._handler import results
+from kathikon._transport import waits
+from kathikon._transport.http1 import now
 from kathikon.testing import node
 
 there = node()
@@ -35,7 +37,7 @@ class Case(unittest.TestCase):
         cls.addClassCleanup(worker.__exit__, None, None, None)
 
 
-@mock.patch("kathikon.results.PAGE", 2)
+@mock.patch("kathikon._handler.results.PAGE", 2)
 class BeforeTest(Case):
     def follow(self, then):
         """What the job made that follows a batch of five, of which one failed."""
@@ -80,7 +82,7 @@ class BeforeTest(Case):
     def test_a_process_hears_why_it_cannot_be_known(self):
         async def pages(on_loop, cursor):
             raise Unavailable("no node")
-        with mock.patch("kathikon.results.before", lambda transport, id: pages):
+        with mock.patch("kathikon._handler.results.before", lambda transport, id: pages):
             with self.assertRaisesRegex(JobFailed, "^job .* was discarded: kathikon.errors.Unavailable: no node"):
                 jobs.add_up_in_process.enqueue().result(PATIENCE)
 

@@ -6,8 +6,8 @@ from datetime import timedelta
 from pathlib import Path
 
 from kathikon import Invalid
-from kathikon.settings import Node, milliseconds, parse_duration, parse_url, seconds, settings
-from kathikon.text import variable
+from kathikon._base.settings import Node, milliseconds, parse_duration, parse_url, seconds, settings
+from kathikon._base.text import variable
 
 
 class UrlTest(unittest.TestCase):

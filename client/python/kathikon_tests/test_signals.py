@@ -3,7 +3,7 @@ import unittest
 from signal import SIGINT, SIGTERM
 from unittest import mock
 
-from kathikon import signals
+from kathikon._worker import signals
 
 
 class CopyTest(unittest.TestCase):

@@ -11,9 +11,9 @@ from unittest import mock
 
 import kathikon
 from kathikon import errors
-from kathikon.client import Client
-from kathikon.job import NewJob, Options
-from kathikon.transport import JSON, Transport
+from kathikon._producer.client import Client
+from kathikon._producer.job import NewJob, Options
+from kathikon._transport.transport import JSON, Transport
 
 
 class SpoolTest(unittest.TestCase):
@@ -25,7 +25,7 @@ class SpoolTest(unittest.TestCase):
         self.asked = []
         self.answer = errors.Unavailable("nobody there")
         self.clock = 100.0
-        self.patch("kathikon.client.time.monotonic", lambda: self.clock)
+        self.patch("kathikon._producer.client.time.monotonic", lambda: self.clock)
         test = self
 
         async def ask(transport, way, method, path, body=None, **more):
@@ -47,7 +47,7 @@ class SpoolTest(unittest.TestCase):
         return [json.loads(line) for file in sorted(Path(self.folder).iterdir()) for line in file.read_text().splitlines()]
 
     def test_a_job_is_spooled_even_if_the_tracer_fails(self):
-        self.patch("kathikon.trace.here", mock.Mock(side_effect=RuntimeError))
+        self.patch("kathikon._handler.trace.here", mock.Mock(side_effect=RuntimeError))
         id = kathikon.Spool(self.folder).enqueue(NewJob("w", {}))
         self.assertEqual([line["id"] for line in self.lines()], [id])
 
@@ -100,7 +100,7 @@ class SpoolTest(unittest.TestCase):
             self.client.enqueue(NewJob("w", {}, Options(batch="1")))
         with self.assertRaises(errors.Invalid):
             kathikon.Spool(self.folder).enqueue(NewJob("w", {}, Options(batch="1")))
-        self.patch("kathikon.spool.os.statvfs", lambda folder: SimpleNamespace(f_blocks=100, f_bavail=50, f_files=100, f_favail=9))
+        self.patch("kathikon._producer.spool.os.statvfs", lambda folder: SimpleNamespace(f_blocks=100, f_bavail=50, f_files=100, f_favail=9))
         with self.assertLogs("kathikon"), self.assertRaises(errors.Unavailable):
             self.client.enqueue(NewJob("w", {}))
         self.answer = errors.Refused("not you")
@@ -112,8 +112,8 @@ class SpoolTest(unittest.TestCase):
         return [int(name[:13]) for name in sorted(os.listdir(self.folder))]
 
     def test_a_file_is_named_after_the_start_of_its_call_and_names_increase(self):
-        kathikon.spool._naming.get().time_ms = 0
-        self.patch("kathikon.spool.time.time_ns", lambda: (5000 + 10000 * len(self.asked)) * 1_000_000)  # a request takes 10 s
+        kathikon._producer.spool._naming.get().time_ms = 0
+        self.patch("kathikon._producer.spool.time.time_ns", lambda: (5000 + 10000 * len(self.asked)) * 1_000_000)  # a request takes 10 s
         self.client.enqueue(NewJob("w", {}))
         for n in range(10):
             kathikon.Spool(self.folder).enqueue(NewJob("w", {"n": n}))
@@ -121,13 +121,13 @@ class SpoolTest(unittest.TestCase):
         self.assertEqual([line["args"]["n"] for line in self.lines()[1:]], list(range(10)))
 
     def test_a_file_stays_within_the_size_that_the_relay_accepts(self):
-        self.patch("kathikon.spool.FILE_BYTES", 300)
+        self.patch("kathikon._producer.spool.FILE_BYTES", 300)
         self.client.enqueue_many(NewJob("w", {"n": n, "text": "x" * 50}) for n in range(5))
         self.assertEqual([line["args"]["n"] for line in self.lines()], list(range(5)))
         self.assertEqual([time - self.times()[0] for time in self.times()], [0, 0, 0])
 
     def test_a_failed_sync_of_the_directory_is_an_unknown_outcome(self):
-        self.patch("kathikon.spool.os.fsync", mock.Mock(side_effect=OSError("I/O error")))
+        self.patch("kathikon._producer.spool.os.fsync", mock.Mock(side_effect=OSError("I/O error")))
         job = NewJob("w", {})
         for enqueue in (self.client.enqueue, self.client.enqueue, kathikon.Spool(self.folder).enqueue):
             with self.assertRaisesRegex(errors.OutcomeUnknown, job.id) as caught:

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from kathikon.tls import TlsFiles
+from kathikon._base.tls import TlsFiles
 
 MAKE_CERTS = Path(__file__).parents[3] / "deploy/tls/make-certs"
 
@@ -40,7 +40,7 @@ class ReloadTest(unittest.TestCase):
         threading.Thread(target=pipe.write_text, args=[(directory / "ca.crt").read_text()], daemon=True).start()
         files = TlsFiles(str(pipe), None, None)
         os.utime(pipe)
-        with mock.patch("kathikon.tls._load", side_effect=AssertionError("opening the pipe again would block")):
+        with mock.patch("kathikon._base.tls._load", side_effect=AssertionError("opening the pipe again would block")):
             self.assertEqual(len(files.context().get_ca_certs()), 1)
 
     def test_a_context_follows_only_the_monkey_patching_of_gevent_and_eventlet(self):

@@ -17,12 +17,12 @@ from pathlib import Path
 from unittest import mock
 
 from kathikon import Client, Conflict, Full, Invalid, NewJob, OutcomeUnknown, Refused, Unavailable
-from kathikon.http1 import Unreached, now
-from kathikon.pool import Blocking, patched_sleep
-from kathikon.secret import Secret
-from kathikon.settings import Node, Settings
-from kathikon.silence import SILENCE, Probes, Silent, Watch
-from kathikon.transport import Transport, RetryPolicy
+from kathikon._base.secret import Secret
+from kathikon._base.settings import Node, Settings
+from kathikon._transport.connections import Blocking, patched_sleep
+from kathikon._transport.http1 import Unreached, now
+from kathikon._transport.silence import SILENCE, Probes, Silent, Watch
+from kathikon._transport.transport import Transport, RetryPolicy
 
 FACTOR = int(os.environ.get("KTH_TIME_FACTOR", "1"))
 HANG = 60.0 * FACTOR  # the timeout of calls that must get an answer
@@ -32,8 +32,8 @@ HANGS, HERE = ["hang"] * 50, [(200, {"here": 2})] * 50  # the same answer, howev
 
 class SilenceTest(unittest.TestCase):
     def test_only_a_probe_that_overtakes_the_nodes_own_probe_moves_a_request(self):
-        clock = self.enterContext(mock.patch("kathikon.silence.time")).monotonic
-        self.enterContext(mock.patch("kathikon.silence.threading"))  # the test finishes the probes
+        clock = self.enterContext(mock.patch("kathikon._transport.silence.time")).monotonic
+        self.enterContext(mock.patch("kathikon._transport.silence.threading"))  # the test finishes the probes
         clock.return_value, probes = 0.0, Probes(lambda node: True)
         probes.is_pending("other", 0.0)
         watch = Watch(probes, ["own", "other"], 0, False)
@@ -273,12 +273,12 @@ class BlockingTest(Case):
             self.call(transport, "GET", "/x")
         self.assertEqual((len(first.requests), len(second.requests)), (1, 3))
 
-    @mock.patch("kathikon.transport.RESPONSE_TIMEOUT", 0.2)
+    @mock.patch("kathikon._transport.transport.RESPONSE_TIMEOUT", 0.2)
     def test_a_node_that_hangs_is_left_for_another_inside_the_deadline(self):
         first, second = MadeUpNode(*HANGS), MadeUpNode(*HERE)
         self.assertEqual(self.call(self.nodes(first, second), "POST", "/x", {}), {"here": 2})
 
-    @mock.patch("kathikon.silence.SILENCE", SILENCE)
+    @mock.patch("kathikon._transport.silence.SILENCE", SILENCE)
     def test_a_hanging_dns_lookup_blocks_no_other_address_and_is_not_repeated(self):
         node, resolve, ends, hanging = MadeUpNode(*HERE), socket.getaddrinfo, threading.Event(), []
         name = f"{type(self).__name__}.invalid"
@@ -289,7 +289,7 @@ class BlockingTest(Case):
                 hanging.append(host)
                 ends.wait()
             return resolve("127.0.0.1", *arguments, **more)
-        with mock.patch.object(socket, "getaddrinfo", getaddrinfo), mock.patch("kathikon.transport.RESPONSE_TIMEOUT", 600):
+        with mock.patch.object(socket, "getaddrinfo", getaddrinfo), mock.patch("kathikon._transport.transport.RESPONSE_TIMEOUT", 600):
             for _ in range(2):
                 transport = self.nodes(mock.Mock(node=Node(name, 1)), node, timeout=3600)
                 self.assertEqual(self.call(transport, "POST", "/x", {}), {"here": 2})
@@ -353,9 +353,9 @@ class BlockingTest(Case):
 
     def test_a_node_that_holds_a_request_is_left_if_it_hangs_and_only_then(self):
         first, second = MadeUpNode(*HANGS), MadeUpNode(*HERE)
-        with mock.patch("kathikon.silence.SILENCE", SILENCE):
+        with mock.patch("kathikon._transport.silence.SILENCE", SILENCE):
             self.assertEqual(self.call(self.nodes(first, second), "GET", "/x", wait=30), {"here": 2})
-        self.enterContext(mock.patch("kathikon.transport.PROBE_TIMEOUT", HANG))
+        self.enterContext(mock.patch("kathikon._transport.transport.PROBE_TIMEOUT", HANG))
         alive = MadeUpNode(lambda: self.wait_for(lambda: alive.probes) or (200, {"here": 1}))
         self.assertEqual(self.call(self.nodes(alive, MadeUpNode((200, {"here": 2}))), "GET", "/x", wait=30), {"here": 1})
 
@@ -473,8 +473,8 @@ class ClientTest(Case):
                 raise TimeoutError("timed out")
         found = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", port)) for port in (1, 2, 3)]
         pool = Blocking(Settings(()))
-        with mock.patch.object(socket, "getaddrinfo", lambda *_, **__: found), mock.patch("kathikon.streams.BlockingStream.connect", connect):
-            with mock.patch("kathikon.pool.time", mock.Mock(monotonic=lambda: 0.0)):
+        with mock.patch.object(socket, "getaddrinfo", lambda *_, **__: found), mock.patch("kathikon._transport.streams.BlockingStream.connect", connect):
+            with mock.patch("kathikon._transport.connections.time", mock.Mock(monotonic=lambda: 0.0)):
                 for _ in range(2):
                     now(pool._connect(Node("queue", 1), 3.0, None)).close()
         self.assertEqual(timeouts, [1, 1.5, 3, 1])  # the second connection starts with the address that worked

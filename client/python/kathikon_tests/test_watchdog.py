@@ -14,9 +14,9 @@ import unittest
 from unittest import mock
 
 import kathikon
-from kathikon.beside import WatchdogLink
-from kathikon.keeper import Keeper
-from kathikon.settings import Settings
+from kathikon._base.settings import Settings
+from kathikon._watchdog.process import Keeper
+from kathikon._watchdog.supervisor import WatchdogLink
 from .test_transport import HANG, MadeUpNode
 
 JOBS = [{"id": "1", "token": "11", "cancel_requested": False}, {"id": "2", "token": "22", "cancel_requested": False}]
@@ -24,12 +24,13 @@ JOBS = [{"id": "1", "token": "11", "cancel_requested": False}, {"id": "2", "toke
 RESTARTS = """
 import asyncio, os, sys
 sys.path.insert(0, sys.argv[1])
-from kathikon import beside, settings
+from kathikon._base import settings
+from kathikon._watchdog import supervisor
 os.remove(sys.argv[1])
-beside.START_TIMEOUT = 600
+supervisor.START_TIMEOUT = 600
 
 async def main():
-    link = beside.WatchdogLink(settings.settings(sys.argv[2], environment={}))
+    link = supervisor.WatchdogLink(settings.settings(sys.argv[2], environment={}))
     for _ in range(2):
         while "jobs" not in (message := await link.receive()):
             link.send({"pool": 0, "groups": [], "session": "s", "headers": {}, "cluster": None, "every": 0.1, "limits": []})
@@ -64,7 +65,7 @@ class LinkTest(unittest.TestCase):
 
 class KeeperTest(unittest.TestCase):
     def setUp(self):
-        self.enterContext(mock.patch("kathikon.keeper.RESPONSE_TIMEOUT_MIN", HANG))
+        self.enterContext(mock.patch("kathikon._watchdog.process.RESPONSE_TIMEOUT_MIN", HANG))
         self.node = MadeUpNode(*[(200, {"jobs": JOBS})] * 500)
         self.addCleanup(self.node.stop)
         theirs, self.to = os.pipe()
@@ -183,8 +184,8 @@ class KeeperTest(unittest.TestCase):
         self.assertEqual(set(self.failed()), {("2", "time limit")})
         self.end()
 
-    @mock.patch("kathikon.keeper.BLOCKED_MAX", 0.1)
-    @mock.patch("kathikon.keeper.BLOCKED_WARN", 0.05)
+    @mock.patch("kathikon._watchdog.process.BLOCKED_MAX", 0.1)
+    @mock.patch("kathikon._watchdog.process.BLOCKED_WARN", 0.05)
     def test_after_long_enough_none_of_its_jobs_moves(self):
         with contextlib.redirect_stderr(io.StringIO()) as said:
             self.tell()

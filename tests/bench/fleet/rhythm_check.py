@@ -21,7 +21,10 @@ from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "client/python"))
-from kathikon import beside, http1, keeper, nearest, plan, pool, settings, transport, worker_pool
+from kathikon._base import settings
+from kathikon._transport import http1, nearest, connections, transport
+from kathikon._watchdog import supervisor, process
+from kathikon._worker import plan, pool
 
 TRACE_PROGRAM = sys.argv.pop(1)
 NODES = tuple(settings.Node("127.0.0.1", port) for port in range(3))
@@ -58,7 +61,7 @@ class World:
     def installed(self) -> Iterator[None]:
         with (mock.patch("time.monotonic", self.clock), mock.patch("asyncio.sleep", self.transport.blocking.pause),
               mock.patch("threading.Thread.start", lambda thread: self.timers.append((0, thread.run))),
-              mock.patch.object(pool.Blocking, "send", self.send), contextlib.suppress(Stop)):
+              mock.patch.object(connections.Blocking, "send", self.send), contextlib.suppress(Stop)):
             yield
 
     def clock(self) -> float:
@@ -102,12 +105,12 @@ def real_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[
     """Runs a pool's claims and then its watchdog. They are independent, so each has its own world."""
     claims, heartbeats = World(faults, end_ms), World(faults, end_ms)
     engine = mock.MagicMock(ttl_ms=60_000, is_stalled=False, identity={"name": "", "host": "", "pid": 1})
-    worker = worker_pool.WorkerPool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
+    worker = pool.WorkerPool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
     worker._transport, worker._session, worker.session_number = claims.transport, "0", 1
     if holds_lease:
         worker.held["token"] = mock.Mock(lease=30)
     worker.sync_watchdog()
-    watchdog = keeper.PoolKeeper(mock.Mock(ask=beside.CONTROL_POLL), 0, NODES, None)
+    watchdog = process.PoolKeeper(mock.Mock(ask=supervisor.CONTROL_POLL), 0, NODES, None)
     watchdog.transport = heartbeats.transport
     with claims.installed():
         while True:

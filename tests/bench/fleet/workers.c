@@ -1,4 +1,4 @@
-/* The simulated workers. They follow worker_pool.py and keeper.py. */
+/* The simulated workers. They follow claimer.py and process.py in Python. */
 #include "tests/bench/fleet/workers.h"
 
 #include <err.h>

@@ -46,7 +46,7 @@ separate_worker() {
 supervisor_wait() {
   local seconds grace
   seconds=$(tr '\n' ' ' <"$page" | grep -oP 'supervisor must wait \K[0-9]+(?= seconds)') || fail 'the guide does not say how long to wait'
-  grace=$(python3 -c 'from kathikon.worker import GRACE; print(round(GRACE))') && [ "$seconds" -ge $((${server##* } + grace + 2)) ]
+  grace=$(python3 -c 'from kathikon._worker.worker import GRACE; print(round(GRACE))') && [ "$seconds" -ge $((${server##* } + grace + 2)) ]
 }
 
 tests() {

@@ -11,7 +11,7 @@ from typing import Any
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
 # The packages through which the worker command imports a module or calls a handler.
-PLUMBING = {__package__, "__main__", "asyncio", "collections", "concurrent", "contextlib", "importlib", "runpy"}
+PLUMBING = {"kathikon", "__main__", "asyncio", "collections", "concurrent", "contextlib", "importlib", "runpy"}
 
 
 def _package(module: object) -> str:
@@ -25,7 +25,7 @@ class UserCodeFirst(logging.Formatter):
 
     def formatException(self, info: Any) -> str:
         kind, error, trace = info
-        if trace is None and _package(type(error).__module__) == __package__:  # such as mismatched arguments, where no handler ran
+        if trace is None and _package(type(error).__module__) == "kathikon":  # such as mismatched arguments, where no handler ran
             return "".join(traceback.format_exception_only(kind, error)).rstrip()
         first = trace
         while first is not None and _package(first.tb_frame.f_globals.get("__name__")) in PLUMBING:

@@ -6,12 +6,12 @@ import traceback
 from collections import deque
 from collections.abc import Iterator
 
-from .errors import Discard, Retry, Snooze, Stopped
+from ..errors import Discard, Retry, Snooze, Stopped
 
 REASON_BYTES = 4096  # the cluster's limit on a failure reason
 ERRORS_MAX = 8  # exceptions in one reason
 MEMBER_BYTES = 256  # of a group's member in the first line
-PACKAGE_DIRECTORY = os.path.dirname(__file__) + os.sep
+PACKAGE_DIRECTORY = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
 
 def reason_of(error: BaseException, message: str | None = None) -> str:

@@ -1,5 +1,5 @@
 """Which of a worker's failed requests are retried, and how soon."""
-from . import errors
+from .. import errors
 
 PAUSE, PAUSE_MAX = 0.1, 5.0  # exponential backoff after an error
 

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from urllib.parse import urlsplit
 
+from ..errors import Invalid
 from .arguments import wrong_type
-from .errors import Invalid
 from .secret import Secret
 from .text import trim, variable
 from .tls import TlsFiles

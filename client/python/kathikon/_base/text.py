@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Mapping
 
-from .errors import Invalid
+from ..errors import Invalid
 
 WHITESPACE = " \t\r\n\v\f"
 STRAY = {  # the characters that must not start or end a setting

@@ -9,15 +9,15 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from typing import Any
 
+from .._base.logs import log
+from .._transport.http1 import now
+from .._transport.routing import Origin
+from .._transport.transport import Transport
+from ..errors import Stopped, on_snooze
 from .cancellation import STOPS, Cancellation, Watched, cancel_requests
 from .checkpoint import Checkpoint, MemoryStore, Store
-from .errors import Stopped, on_snooze
-from .http1 import now
-from .logs import log
 from .results import Pages, Results
-from .routing import Origin
 from .transactions import HookTransaction, Transaction, of_django
-from .transport import Transport
 
 FIELDS = "id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "group", "args", "meta"
 

@@ -8,8 +8,8 @@ from collections.abc import Callable, Coroutine, Generator
 from contextvars import ContextVar
 from typing import Any
 
-from .errors import Stopped
-from .reason import chain
+from .._base.reason import chain
+from ..errors import Stopped
 
 STOPS = Stopped, asyncio.CancelledError
 

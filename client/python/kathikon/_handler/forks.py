@@ -11,7 +11,7 @@ import sys
 from types import TracebackType
 from typing import NoReturn
 
-from . import logs
+from .._base import logs
 
 
 class Boundary:

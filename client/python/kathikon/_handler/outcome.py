@@ -8,17 +8,18 @@ import traceback
 from collections.abc import Callable, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any
 
-from . import errors, forks
+from .. import errors
+from .._base.logs import log
+from .._base.pydantic_codec import codecs
+from .._base.reason import cut, headline, reason_of, text_of, type_name
+from .._base.settings import delay_ms
+from .._transport.transport import to_json
+from . import forks
 from .attempt import Attempt
-from .logs import log
-from .pydantic_codec import codecs
-from .reason import cut, headline, reason_of, text_of, type_name
 from .results import DROPPED, is_dropped
-from .settings import delay_ms
-from .transport import to_json
 
 if TYPE_CHECKING:
-    from .task import Task
+    from .._producer.task import Task
 
 RESULT_BYTES = 65536  # the cluster's limit on a result
 CAUSE_BYTES = 200  # for the cause of a dropped result

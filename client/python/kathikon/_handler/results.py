@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
-from .errors import ResultDropped, ResultsGone
-from .http1 import now
-from .pool import Pool
-from .transport import Transport
+from .._transport.connections import Pool
+from .._transport.http1 import now
+from .._transport.transport import Transport
+from ..errors import ResultDropped, ResultsGone
 
 DROPPED = "kathikon_dropped_result"  # the only key of the marker that replaces a result
 PAGE = 1000  # jobs per page; a node returns fewer if the results are large

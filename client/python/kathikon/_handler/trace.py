@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any
 
+from .._base.reason import text_of, type_name
 from .attempt import Attempt
-from .reason import text_of, type_name
 
 TRACE_BYTES = 640  # the cluster's limit on a trace context
 _NO_SPAN: AbstractContextManager[Callable[[BaseException], None]] = nullcontext(lambda error: None)

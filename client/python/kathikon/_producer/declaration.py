@@ -6,9 +6,9 @@ from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from typing import Any, Literal, TypedDict
 
-from .arguments import check_names
+from .._base.arguments import check_names
+from .._base.settings import milliseconds
 from .job import NewJob
-from .settings import milliseconds
 
 # The API's names of the settings that it spells differently.
 API_NAMES = {

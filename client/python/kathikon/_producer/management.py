@@ -6,12 +6,12 @@ from contextlib import suppress
 from typing import Any
 from urllib.parse import quote
 
-from .arguments import checks_names
+from .._base.arguments import checks_names
+from .._transport.routing import checked
+from .._transport.transport import Transport
+from ..errors import NotFound
 from .declaration import Change, Cron, QueueSettings, queue_body, schedule_body
-from .errors import NotFound
-from .routing import checked
 from .selection import ANY, STATES, Selection, nonempty, rows
-from .transport import Transport
 
 
 def _path(kind: str, name: str, verb: str = "") -> str:

@@ -6,8 +6,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from .errors import Invalid, NotFound
-from .results import PAGE
+from .._handler.results import PAGE
+from ..errors import Invalid, NotFound
 
 WAITING = ("scheduled", "retryable", "available")
 FINAL = ("completed", "discarded", "cancelled")

@@ -11,14 +11,14 @@ from dataclasses import dataclass, fields
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, TypeVar, Unpack, overload
 
-from .attempt import Attempt
+from .._base.logs import log
+from .._base.pydantic_codec import Codec, codecs
+from .._base.settings import delay_ms, seconds
+from .._handler.attempt import Attempt
+from .._handler.outcome import Outcome, settled
+from .._transport.routing import follow_test_cluster, task_clients
 from .client import Client, default
 from .job import FOREIGN_OPTIONS, Job, NewJob, OptionArguments, Options, changed
-from .logs import log
-from .outcome import Outcome, settled
-from .pydantic_codec import Codec, codecs
-from .routing import follow_test_cluster, task_clients
-from .settings import delay_ms, seconds
 
 if sys.version_info >= (3, 14):
     from annotationlib import Format

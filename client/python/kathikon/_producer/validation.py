@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from .transport import to_json
+from .._transport.transport import to_json
 
 DAY_MS = 86_400_000
 QUEUE_PADDING = " \t\r\n\v\f\u00a0\u200b\ufeff"  # a node removes these characters around a queue's name

@@ -11,8 +11,8 @@ import time
 from functools import partial
 from typing import Any
 
-from . import errors
-from .pool import Pool, Signal
+from .. import errors
+from .connections import Pool, Signal
 from .transport import JSON, Delivery, Transport
 
 FLIGHTS_MAX = 2  # requests in flight

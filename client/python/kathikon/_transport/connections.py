@@ -11,9 +11,9 @@ from collections.abc import AsyncGenerator, Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
+from .._base.settings import Node, Settings
 from .http1 import Request, Response, Stale, Unanswered, Unreached, exchange, watched
 from .resolver import Lookup, look_up, may_have_several_addresses
-from .settings import Node, Settings
 from .silence import Silent, Watch
 from .streams import AsyncSignal, AsyncStream, BlockingStream, Stream
 

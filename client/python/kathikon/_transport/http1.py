@@ -11,7 +11,7 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from typing import Any, NamedTuple, TypeVar
 
-from .settings import HTTP_PORT_OFFSET, Node
+from .._base.settings import HTTP_PORT_OFFSET, Node
 from .silence import Watch
 from .streams import Stream
 

@@ -11,9 +11,9 @@ import time
 from collections.abc import Callable
 from contextlib import closing, suppress
 
+from .._base.settings import Node, Settings
+from .connections import Blocking
 from .http1 import Request, now
-from .pool import Blocking
-from .settings import Node, Settings
 
 FIRST = 1.0  # a program that uses its client for less time sends no probes
 EVERY = 60.0  # the interval quadruples up to this time, because a survey can fail while a program starts

@@ -10,8 +10,8 @@ import threading
 import time
 from typing import Any
 
-from .process_local import ProcessLocal
-from .settings import Node
+from .._base.process_local import ProcessLocal
+from .._base.settings import Node
 
 PATIENCE = 0.1  # seconds to wait for a lookup before using the last known addresses
 

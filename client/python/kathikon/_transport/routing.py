@@ -7,14 +7,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 from weakref import WeakKeyDictionary
 
-from .arguments import wrong_type
-from .errors import Invalid
-from .secret import Secret
-from .settings import Cluster, Settings, parse_url
+from .._base.arguments import wrong_type
+from .._base.secret import Secret
+from .._base.settings import Cluster, Settings, parse_url
+from ..errors import Invalid
 
 if TYPE_CHECKING:
-    from .client import Client
-    from .job import NewJob
+    from .._producer.client import Client
+    from .._producer.job import NewJob
     from .transport import Transport
 
 TEST_URLS = "_KATHIKON_TEST_URLS"  # lists the running test clusters, innermost last; handler processes inherit it

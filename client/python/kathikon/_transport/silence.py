@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-from .settings import Node
+from .._base.settings import Node
 
 SILENCE = 0.25  # how long a node may be silent before the next probe starts
 LONG_POLL_SILENCE = 1.0  # the same for the first probe during a long poll

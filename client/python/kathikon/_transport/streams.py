@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, Protocol, TypeVar, cast
 
-from .tls import check_server_name
+from .._base.tls import check_server_name
 
 R = TypeVar("R")
 

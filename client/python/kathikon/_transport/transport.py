@@ -17,15 +17,15 @@ from functools import partial
 from typing import Any, TypeVar
 from urllib.parse import urlencode
 
-from . import errors
+from .. import errors
+from .._base.logs import log
+from .._base.process_local import ProcessLocal
+from .._base.pydantic_codec import codecs
+from .._base.settings import HTTP_PORT_OFFSET, Node, Settings
+from .connections import Blocking, Pool, Streams, patched_sleep
 from .http1 import Request, Response, Stale, Unanswered, Unreached, WrongPort, now
-from .logs import log
 from .nearest import Nearest
-from .pool import Blocking, Pool, Streams, patched_sleep
-from .process_local import ProcessLocal
-from .pydantic_codec import codecs
 from .resolver import confirm_rejection, may_have_several_addresses
-from .settings import HTTP_PORT_OFFSET, Node, Settings
 from .silence import Probes, Watch
 
 T = TypeVar("T")

@@ -8,10 +8,10 @@ import time
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
-from .errors import Unavailable
+from ..errors import Unavailable
 
 if TYPE_CHECKING:
-    from .pool import Pool, Signal
+    from .connections import Pool, Signal
 
 LONG_POLLS_MAX = 64
 SHORT_POLLS_MAX = 8

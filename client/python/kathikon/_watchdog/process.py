@@ -18,11 +18,11 @@ import time
 from collections import deque
 from typing import Any
 
-from . import errors
-from .secret import Secret
-from .settings import Node, Settings
-from .tls import TlsFiles
-from .transport import Transport
+from .. import errors
+from .._base.secret import Secret
+from .._base.settings import Node, Settings
+from .._base.tls import TlsFiles
+from .._transport.transport import Transport
 
 POLL_INTERVAL = 0.5  # interval between checks that the worker is alive
 HELPER_CHECK_INTERVAL = 0.05  # interval between checks for a due heartbeat while another request is in flight

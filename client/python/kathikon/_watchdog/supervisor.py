@@ -1,4 +1,4 @@
-"""The worker's connection to its watchdog process (keeper.py). Starts the watchdog and restarts it if it exits."""
+"""The worker's connection to its watchdog process (process.py). Starts the watchdog and restarts it if it exits."""
 from __future__ import annotations
 
 import asyncio
@@ -9,10 +9,10 @@ import sys
 import threading
 from typing import IO, Any
 
-from .keeper import Keeper
-from .logs import log
-from .settings import Settings
-from .watchdog_program import COMMAND, program
+from .._base.logs import log
+from .._base.settings import Settings
+from .process import Keeper
+from .program import COMMAND, program
 
 CONTROL_POLL = 20.0  # seconds between polls for control requests
 START_TIMEOUT = 15.0  # startup timeout in seconds

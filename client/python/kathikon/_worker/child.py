@@ -16,13 +16,16 @@ from functools import partial
 from types import FrameType
 from typing import Any
 
-from . import django, errors, logs, signals, trace
-from .attempt import Attempt
+from .. import errors
+from .._base import logs
+from .._handler import trace
+from .._handler.attempt import Attempt
+from .._handler.outcome import Outcome, is_deliberate, of_call, of_error
+from .._producer.task import tasks
+from .._transport.routing import Origin
+from . import django, signals
 from .django_connections import Connections
-from .outcome import Outcome, is_deliberate, of_call, of_error
 from .processes import STOPPING, send
-from .routing import Origin
-from .task import tasks
 
 
 class Runner:

@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 from importlib.util import find_spec
 from typing import Any
 
-from .attempt import Attempt
-from .logs import log
+from .._base.logs import log
+from .._handler.attempt import Attempt
 
 
 @functools.cache

@@ -12,10 +12,10 @@ from functools import partial
 from operator import methodcaller
 from typing import Any
 
+from .._base.logs import log
+from .._handler.attempt import running
+from .._handler.transactions import used_connections
 from . import django
-from .attempt import running
-from .logs import log
-from .transactions import used_connections
 
 WARN_ABOVE = 25  # connections; PostgreSQL accepts 100 by default
 

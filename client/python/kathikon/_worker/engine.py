@@ -14,20 +14,21 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from . import errors, session
-from .attempt import Attempt
-from .beside import WatchdogLink
+from .. import errors
+from .._base.logs import log
+from .._base.process_local import ProcessLocal
+from .._base.reason import cut
+from .._handler.attempt import Attempt
+from .._handler.outcome import Outcome
+from .._watchdog.supervisor import WatchdogLink
+from . import session
 from .django_connections import Connections
+from .executors import Coroutines
 from .health import HealthFile
 from .held import ClaimedJob
-from .logs import log
-from .outcome import Outcome
-from .places import Coroutines
 from .plan import PoolPlan, is_equivalent, spans_clusters
-from .process_local import ProcessLocal
+from .pool import WorkerPool
 from .processes import Processes
-from .reason import cut
-from .worker_pool import WorkerPool
 
 CLEANUP_TIME = 2.0  # the last part of the grace period, in which stopped handlers can clean up
 SHORT_WAIT = 0.5  # the cleanup time in a forced shutdown

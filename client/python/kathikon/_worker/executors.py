@@ -15,11 +15,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from .attempt import running
+from .._base.reason import reason_of
+from .._handler.attempt import running
+from .._handler.outcome import Outcome
+from ..errors import Stopped
 from .django_connections import Connections, DefaultExecutor
-from .errors import Stopped
-from .outcome import Outcome
-from .reason import reason_of
 
 
 class Interrupted(Stopped):

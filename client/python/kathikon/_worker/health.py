@@ -8,8 +8,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
-from .errors import Invalid
-from .logs import warn_once
+from .._base.logs import warn_once
+from ..errors import Invalid
 
 INTERVAL = 2.0  # seconds between touches
 

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from .attempt import Attempt
-from .logs import log
-from .places import Work
-from .reason import text_of
-from .results import payload
+from .._base.logs import log
+from .._base.reason import text_of
+from .._handler.attempt import Attempt
+from .._handler.results import payload
+from .executors import Work
 
 
 class Progress:

@@ -5,10 +5,10 @@ from collections.abc import Mapping
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
-from .client import Client
-from .logs import warn_once
-from .routing import Origin, addresses, origin, task_clients
-from .task import tasks
+from .._base.logs import warn_once
+from .._producer.client import Client
+from .._producer.task import tasks
+from .._transport.routing import Origin, addresses, origin, task_clients
 
 CONCURRENCY = 4
 POOLS_MAX = 64

@@ -14,21 +14,21 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from . import errors
+from .. import errors
+from .._base.logs import Throttled, log
+from .._base.reason import cut, headline
+from .._base.retries import PAUSE, PAUSE_MAX, is_transient
+from .._base.secret import LastGood
+from .._handler.outcome import Outcome
+from .._producer.job import new_id
+from .._transport.transport import JSON, Transport
 from .claims import Claim, Claims
 from .held import ClaimedJob
-from .job import new_id
-from .lease_timer import LeaseTimer
-from .logs import Throttled, log
-from .outcome import Outcome
+from .leases import LeaseTimer
 from .plan import PoolPlan, may_claim
-from .reason import cut, headline
 from .reporter import Reporter
-from .retries import PAUSE, PAUSE_MAX, is_transient
-from .secret import LastGood
 from .session import process_header
 from .slots import OVERDUE_TIME, Slots
-from .transport import JSON, Transport
 
 if TYPE_CHECKING:
     from .engine import Engine

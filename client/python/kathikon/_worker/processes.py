@@ -15,15 +15,16 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from . import errors, trace
-from .attempt import Attempt
-from .http1 import now
-from .keeper import end_session
-from .outcome import Failed, Outcome, of_stop
-from .streams import is_readable
+from .. import errors
+from .._handler import trace
+from .._handler.attempt import Attempt
+from .._handler.outcome import Failed, Outcome, of_stop
+from .._transport.http1 import now
+from .._transport.streams import is_readable
+from .._watchdog.process import end_session
 
 if TYPE_CHECKING:
-    from .task import Task
+    from .._producer.task import Task
 
 POLL_INTERVAL = 0.1  # seconds between checks that a child process is alive and that its job should continue
 STOP_TIME = 1.0  # seconds for a stopped handler's `finally` blocks, before its process is killed
@@ -113,7 +114,7 @@ class Child:
         with their_pipe, their_notices:
             descriptors = [their_pipe.fileno(), their_notices.fileno()]
             self._process = subprocess.Popen(
-                [sys.executable, "-c", "from kathikon import child; child.main()", *map(str, descriptors)],
+                [sys.executable, "-c", "from kathikon._worker import child; child.main()", *map(str, descriptors)],
                 stdin=subprocess.DEVNULL,
                 pass_fds=descriptors,
                 env={**os.environ, "PYTHONPATH": os.pathsep.join(path or os.getcwd() for path in sys.path)},

@@ -6,12 +6,12 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, NamedTuple
 
-from . import errors
-from .logs import Throttled, log
-from .outcome import after_rejection
-from .reason import REASON_BYTES, cut
-from .retries import PAUSE, PAUSE_MAX, should_resend
-from .transport import UPLOAD_BYTES, encode
+from .. import errors
+from .._base.logs import Throttled, log
+from .._base.reason import REASON_BYTES, cut
+from .._base.retries import PAUSE, PAUSE_MAX, should_resend
+from .._handler.outcome import after_rejection
+from .._transport.transport import UPLOAD_BYTES, encode
 
 SENDERS_MAX = 2  # bulk requests in flight for each verb
 ROWS_MAX = 256

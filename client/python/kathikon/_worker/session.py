@@ -3,8 +3,8 @@ from __future__ import annotations
 
 import os
 
-from .process_local import ProcessLocal
-from .settings import environment_ms
+from .._base.process_local import ProcessLocal
+from .._base.settings import environment_ms
 
 TTL_MS, TTL_MS_MIN, TTL_MS_MAX = 60_000, 2000, 86_400_000  # the cluster's default and limits
 

@@ -8,14 +8,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
-from .attempt import Attempt
+from .._base.logs import log
+from .._base.reason import reason_of
+from .._handler.attempt import Attempt
+from .._handler.outcome import UNSUPPORTED, Failed, Outcome, final_if_unsavable, of_stop
+from .._producer.task import Task, tasks
+from .executors import Threads, Work
 from .held import ClaimedJob
-from .logs import log
-from .outcome import UNSUPPORTED, Failed, Outcome, final_if_unsavable, of_stop
-from .places import Threads, Work
 from .prefetch import WAIT_MAX, Prefetch
-from .reason import reason_of
-from .task import Task, tasks
 from .unsupported import Unsupported
 
 STARTUP_TIME = 60.0  # a child process has at least this long to load a handler that has a time limit

@@ -3,9 +3,9 @@ from __future__ import annotations
 
 import time
 
-from .logs import Throttled
-from .outcome import Outcome
-from .settings import environment_ms
+from .._base.logs import Throttled
+from .._base.settings import environment_ms
+from .._handler.outcome import Outcome
 
 SNOOZE = 10.007  # such a job is snoozed for exactly this many seconds, which the node recognizes
 DEPLOY_WAIT_MS, DEPLOY_WAIT_MS_MAX = 600_000, 86_400_000

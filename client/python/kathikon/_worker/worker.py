@@ -13,25 +13,26 @@ from functools import partial
 from types import TracebackType
 from typing import Any
 
-from . import django, results, session, signals, unsupported
-from .arguments import checks_names
-from .attempt import Attempt
-from .beside import WATCHDOG_MARKER
-from .checkpoint import ClusterStore
-from .client import Client, default
+from .._base.arguments import checks_names
+from .._base.logs import log
+from .._base.pydantic_codec import codecs
+from .._base.reason import headline
+from .._base.settings import seconds
+from .._handler import results
+from .._handler.attempt import Attempt
+from .._handler.checkpoint import ClusterStore
+from .._handler.outcome import Failed, Outcome, is_deliberate, of_call, of_error
+from .._handler.trace import span
+from .._handler.transactions import HookTransaction
+from .._producer.client import Client, default
+from .._producer.task import Task, tasks
+from .._watchdog.supervisor import WATCHDOG_MARKER
+from ..errors import Error, Stopped
+from . import django, session, signals, unsupported
 from .django_connections import Connections
 from .engine import Engine, engines
-from .errors import Error, Stopped
 from .health import HealthFile
-from .logs import log
-from .outcome import Failed, Outcome, is_deliberate, of_call, of_error
 from .plan import CONCURRENCY, PoolPlan, check_count, plan_pools
-from .pydantic_codec import codecs
-from .reason import headline
-from .settings import seconds
-from .task import Task, tasks
-from .trace import span
-from .transactions import HookTransaction
 
 GRACE = 8.0  # in seconds; `docker stop` kills the process after 10 seconds
 

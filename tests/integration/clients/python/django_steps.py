@@ -9,12 +9,12 @@ from django.conf import settings
 from django.db import IntegrityError, connection, connections
 from django.db.transaction import atomic, on_commit
 from kathikon import Attempt, Snooze, Stopped, Unavailable, step, task
-from kathikon.attempt import FIELDS
-from kathikon.checkpoint import ClusterStore, MemoryStore
-from kathikon.django import isolated
-from kathikon.outcome import of_error
+from kathikon._handler.attempt import FIELDS
+from kathikon._handler.checkpoint import ClusterStore, MemoryStore
+from kathikon._handler.outcome import of_error
+from kathikon._handler.transactions import HookTransaction
+from kathikon._worker.django import isolated
 from kathikon.testing import recorded
-from kathikon.transactions import HookTransaction
 
 settings.configure(DATABASES={alias: {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"} for alias in ("default", "other")})
 

@@ -1,0 +1,1 @@
+"""What enqueues and manages jobs."""
