@@ -40,11 +40,11 @@ class WorkersTest(BrowserTest):
 
     def test_a_job_says_when_the_lease_of_its_lost_worker_expires(self):
         session = uuid.uuid4().hex
-        job = ask(FLEET, "POST", "jobs", {"worker": "export", "queue": "exports"})["id"]
+        job = ask(FLEET, "POST", "jobs", {"worker": "export", "queue": "abandoned"})["id"]
         ask(FLEET, "PUT", "sessions/" + session, {"name": "exporter", "ttl_ms": WAIT_S * 100})
         self.addCleanup(ask, FLEET, "POST", f"jobs/{job}/cancel")
         self.addCleanup(ask, FLEET, "DELETE", "sessions/" + session)
-        ask(FLEET, "POST", "jobs/claim", {"queues": ["exports"], "session": session, "number": 1, "lease_ms": 3600000})
+        ask(FLEET, "POST", "jobs/claim", {"queues": ["abandoned"], "session": session, "number": 1, "lease_ms": 3600000})
         self.open(FLEET, "jobs/" + job)
         self.until_text("The job's worker has stopped responding.")
         self.until_text("The lease expires in")
