@@ -228,6 +228,7 @@ static struct slice some_text(struct requests *r, const char *field)
 #define FILL_size32(field)          (void)0
 #define FILL_settings(field)        (it->field.paused = (uint8_t)choose(r, 2))
 #define FILL_group_filter(field)    FILL_bytes(field)
+#define FILL_task_filter(field)     FILL_bytes(field)
 #define FILL_find_flags(field)      (FILL_flag(field.newest), FILL_flag(field.deep))
 #define FILL_kept_prefix(field)     FILL_u16(field)
 #define FILL_revision_prefix(field) FILL_u64(field)

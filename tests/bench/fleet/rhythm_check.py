@@ -108,7 +108,7 @@ def real_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[
     worker = pool.WorkerPool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
     worker._transport, worker._session, worker.session_number = claims.transport, "0", 1
     if holds_lease:
-        worker.held["token"] = mock.Mock(lease=30)
+        worker.held["token"] = mock.Mock(lease=30, limit_at=None)
     worker.sync_watchdog()
     watchdog = process.PoolKeeper(mock.Mock(ask=supervisor.CONTROL_POLL), 0, NODES, None)
     watchdog.transport = heartbeats.transport
