@@ -6,6 +6,7 @@ static struct slice object_of(const struct fsm *fsm, const struct command *query
     struct slice name = slice_of(NULL, 0);
     switch (query->type) {
 #define FIND_NOTHING(body, field)  (void)0
+#define FIND_SESSION(body, field)  (void)0
 #define FIND_TOTALS(body, field)   (void)0
 #define FIND_JOB(body, field)      (void)fsm_job_queue(fsm, &query->body.field, &name)
 #define FIND_BATCH(body, field)    (void)fsm_batch_queue(fsm, &query->body.field, &name)

@@ -1431,9 +1431,7 @@ paths:
         The session expires if no request refers to it for `ttl_ms`. While it still holds leases, any request revives it. Otherwise,
         claims return 409 `session`, and you must open the session again.
 
-        Repeat this request every 20 seconds, even while idle, to keep the session alive. The response's `wish` holds any control
-        request from an operator. `quiet` means stop claiming jobs, and `stop` means shut down gracefully, as on SIGTERM. If the
-        response's `number` changes, the previous session had ended.
+        Repeating this request renews the session. If the response's `number` changes, the previous session had ended.
       parameters: [{$ref: '#/components/parameters/Timeout'}, {$ref: '#/components/parameters/Process'}]
       requestBody:
         content:
@@ -1488,6 +1486,9 @@ paths:
       description: |
         Send at least three heartbeats per lease duration, based on your shortest lease. If a job is missing from the response, you
         have lost its lease and should stop working on it.
+
+        Send one every 20 seconds even while idle. The response's `wish` holds any control request from an operator. `quiet` means stop
+        claiming jobs, and `stop` means shut down gracefully, as on SIGTERM.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -1513,7 +1514,8 @@ paths:
                           {type: boolean,
                             description: 'A user asked to cancel the job. Either `fail` the job with `confirm_cancel`, or finish
                             it'}
-              example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', cancel_requested: false}]}
+                  wish: {$ref: '#/components/schemas/Wish'}
+              example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', cancel_requested: false}], wish: null}
         default: {$ref: '#/components/responses/Problem'}
   /v1/sessions/{id}/quiet:
     parameters: [{$ref: '#/components/parameters/SessionId'}]
@@ -1522,8 +1524,7 @@ paths:
       tags: [sessions]
       summary: Ask a worker to stop claiming jobs
       description: |
-        The worker finishes its running jobs. `kathikon work` and workers built on the C library receive the request within 20
-        seconds. Other workers can read it from `wish` in the session list.
+        The worker finishes its running jobs. It receives the request within 20 seconds, as `wish` in the response to a heartbeat.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -3846,6 +3847,7 @@ components:
         status: {type: integer, format: int32}
         detail: {type: string}
         field: {type: string, description: The invalid key or query parameter}
+        queue: {type: string, description: The first queue of a claim that the user may not claim from}
         line: {type: integer, format: int64, description: 'The line number in the request, starting at 1'}
         id: {$ref: '#/components/schemas/Id', description: The id of the job}
         holder: {$ref: '#/components/schemas/Id', description: The job that holds the unique key}

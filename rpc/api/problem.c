@@ -102,6 +102,7 @@ void problem_put(const struct problem *problem, struct json_out *out)
     json_add_u64(out, "status", row->code);
     put_text(out, "detail", problem->detail);
     if (problem->field != NULL) put_text(out, "field", slice_text(problem->field));
+    put_text(out, "queue", problem->queue);
     put_id(out, "id", problem->job);
     put_id(out, "holder", problem->holder);
     put_id(out, "member", problem->member);

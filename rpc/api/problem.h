@@ -16,6 +16,7 @@ struct problem {
     enum kth_status status;
     const char *field;           /* The invalid request field; NULL or "" if none. */
     struct slice detail;         /* Human-readable message. */
+    struct slice queue;          /* The queue that the user may not claim from, or empty. */
     const struct kth_id *job;    /* The affected job of a bulk request, or NULL. */
     const struct kth_id *holder; /* The job that holds the unique key, or NULL. */
     const struct kth_id *member; /* The duplicate that is stored in its batch, or NULL. */

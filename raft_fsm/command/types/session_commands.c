@@ -15,6 +15,11 @@ enum kth_status validate_session_wish(const struct command_session_wish *wish, c
     return KTH_OK;
 }
 
+enum kth_status validate_query_wish(const struct query_wish *query, const char **why)
+{
+    return kth_id_is_zero(&query->session) ? reject(WHY_SESSION, why) : KTH_OK;
+}
+
 enum kth_status session_wish_result_decode(struct slice body, uint8_t *wish_out)
 {
     if (body.size != 1 || body.data[0] > SESSION_WISH_STOP) return KTH_ERR_FORMAT;

@@ -1,8 +1,8 @@
 /* session_commands.h - Control requests ("wishes") that tell a worker to quiet or stop. Included by
  * command.h.
  *
- * A worker polls for control requests by periodically reopening its session with version 2 of
- * SESSION_OPEN, whose result includes the current request. */
+ * A worker finds its control request in the result of version 2 of SESSION_OPEN. The HTTP API also
+ * adds it to each heartbeat's response, with QUERY_WISH. */
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 
@@ -39,6 +39,12 @@ struct command_session_wish {
     uint8_t wish;
 };
 #define FIELDS_command_session_wish(F) F(id, session), F(u8, wish)
+
+/* QUERY_WISH returns the control request of a session, as a u8. */
+struct query_wish {
+    struct kth_id session;
+};
+#define FIELDS_query_wish(F) F(id, session)
 
 /* The result of SESSION_OPEN: the u64 session number. In version 2, the pending control request
  * follows as a u8. */

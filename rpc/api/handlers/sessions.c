@@ -136,6 +136,16 @@ void session_open(struct api_request *request)
     api_call(request, on_open);
 }
 
+/* The leases are renewed, so a failed query must not fail the heartbeat. */
+static void on_heartbeat_wish(struct api_request *request)
+{
+    const struct call *call = &request->upstream.call;
+    uint8_t wish = SESSION_WISH_NONE;
+    if (call->status == KTH_OK) (void)session_wish_result_decode(call->body, &wish);
+    put_wish(&request->out, wish);
+    api_respond_object(request, 200);
+}
+
 static void on_heartbeat(struct api_request *request)
 {
     struct reader reader;
@@ -152,7 +162,13 @@ static void on_heartbeat(struct api_request *request)
         json_close_object(out);
     }
     json_close_array(out);
-    api_respond_object(request, 200);
+    /* This node's own state costs no round trip. If it lags, a later heartbeat has the request. */
+    struct field_error fault = {.status = KTH_OK};
+    const struct query_wish query = {.session = api_id(request, 0, &fault)};
+    request->stale = true;
+    request->handles_errors = true;
+    command_encode_query_wish(api_command(request), &query);
+    api_call(request, on_heartbeat_wish);
 }
 
 void session_heartbeat(struct api_request *request)

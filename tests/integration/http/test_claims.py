@@ -161,6 +161,18 @@ class SessionTest(ApiTest):
         self.assertEqual(sorted((job["id"], job["token"], job["cancel_requested"]) for job in held),
                          sorted(zip(jobs, tokens, (False, True))))
 
+    def test_a_heartbeat_carries_the_control_request(self) -> None:
+        self.assertEqual(self.good(post(self.session + "/heartbeat")), {"jobs": [], "wish": None})
+        for wish in ("quiet", "stop"):
+            self.good(post(f"{self.session}/{wish}"))
+            self.assertEqual(self.good(post(self.session + "/heartbeat")), {"jobs": [], "wish": wish})
+
+    def test_released_packages_recognize_a_checkpoint_of_a_missing_job(self) -> None:
+        answer = get(f"/v1/jobs/{'7' * 32}/checkpoint")
+        self.assertEqual((answer.status, answer.json["detail"]), (404, "no job has that id"))
+        answer = send("PUT", f"/v1/jobs/{'7' * 32}/checkpoint", {"token": "1", "number": 1, "checkpoint": 1})
+        self.assertEqual((answer.status, answer.json["detail"]), (404, "no job has that id"))
+
     def test_its_end_gives_its_jobs_back(self):
         job = self.make()
         self.claim(session=self.id, number=1)

@@ -171,6 +171,7 @@ static void ask_for_all(struct buffer *to, uint16_t type)
     switch (type) {
     case QUERY_USAGE:
     case QUERY_STATS: command_encode_query_plain(to, type); break;
+    case QUERY_WISH: command_encode_query_wish(to, &(struct query_wish){fx_id(SECRET)}); break;
     case QUERY_QUEUES:
     case QUERY_WORKERS:
     case QUERY_USERS:
@@ -242,7 +243,8 @@ TEST(no_list_has_a_word_of_what_may_not_be_seen)
         struct slice answer = ask(fx, NULL);
         bool is_listed = has(answer, "secret", 6);
         bool totals = types[i] == QUERY_STATS || types[i] == QUERY_USAGE ||
-                      types[i] == QUERY_WORKERS || types[i] == QUERY_USERS;
+                      types[i] == QUERY_WORKERS || types[i] == QUERY_USERS ||
+                      types[i] == QUERY_WISH;
         assert_int_equal(is_listed, !totals); /* the test would find it */
         answer = ask(fx, &as);
         assert_false(has(answer, "secret", 6));

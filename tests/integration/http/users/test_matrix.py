@@ -207,6 +207,21 @@ class MatrixTest(ApiTest):
                  "history", "history?worker=w", "history?queue=a")
         self.assertEqual(allowed, {"GET /metrics", *("GET /v1/" + path for path in paths)})
 
+    def test_a_forbidden_claim_names_its_first_forbidden_queue(self) -> None:
+        worker = "Bearer " + self.people.make("narrow", "claim:a")
+        problem = self.people.send("POST", "/v1/jobs/claim", {"queues": ["a", "ab=2", "b"]}, Authorization=worker).json
+        self.assertEqual((problem["status"], problem["queue"]), (403, "ab"))
+        self.assertIn("may not claim from queue 'ab'", problem["detail"])  # Released packages search for these words.
+
+    def test_a_worker_with_a_queue_prefix_reads_its_own_control_request(self) -> None:
+        worker = "Bearer " + self.people.make("steered", "claim:a")
+        session = "/v1/sessions/" + "5" * 32
+        number = good(self.people.send("PUT", session, Authorization=worker))["number"]
+        listed = next(row["id"] for row in good(self.people.send("GET", "/v1/sessions", Authorization="Bearer " + self.tokens["all"]))["sessions"]
+                      if row["number"] == number)
+        good(self.people.send("POST", f"/v1/sessions/{listed}/quiet", Authorization="Bearer " + self.tokens["all"]))
+        self.assertEqual(good(self.people.send("POST", session + "/heartbeat", Authorization=worker))["wish"], "quiet")
+
     def test_lists_have_what_one_may_see(self):
         def names(user, place):
             answer = good(self.people.send("GET", "/v1/" + place, Authorization="Bearer " + self.tokens[user]))

@@ -163,6 +163,11 @@ void example_session_wish(struct buffer *to)
     command_encode_session_wish(to, &wish);
 }
 
+void example_query_wish(struct buffer *to)
+{
+    command_encode_query_wish(to, &(struct query_wish){example_id(0x68)});
+}
+
 void example_session_open_4(struct buffer *to)
 {
     const struct command_session_open open = {.session = example_id(0x50),

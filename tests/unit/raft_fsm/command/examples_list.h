@@ -28,6 +28,7 @@
     X(session_open_4)       \
     X(session_end)          \
     X(session_wish)         \
+    X(query_wish)           \
     X(tick)                 \
     X(query_job)            \
     X(query_job_4)          \
