@@ -214,7 +214,7 @@ class KeeperTest(Case):
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["python"]) as worker:
             job = jobs.nap.enqueue(1.5 * jobs.LEASE)
             pool = worker._engine.pools[0]
-            while not pool.held or pool._leases.renewed_at < min(held.since for held in pool.held.values()):
+            while not pool.leases.held or pool.leases.renewed_at < min(held.since for held in pool.leases.held.values()):
                 time.sleep(0.01)  # until it has renewed the lease once
             worker._engine.watchdog._process.kill()
             self.assertEqual(job.result(PATIENCE), 1.5 * jobs.LEASE)

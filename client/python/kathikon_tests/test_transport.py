@@ -201,8 +201,8 @@ class TlsPort:
 class Case(unittest.TestCase):
     def setUp(self):
         """On a busy machine, no node may seem silent or run out of time unless the test wants it."""
-        for name in ("silence.SILENCE", "transport.RESPONSE_TIMEOUT", "pool.PROBE_TIMEOUT"):
-            self.enterContext(mock.patch(f"kathikon.{name}", HANG))
+        for name in ("silence.SILENCE", "transport.RESPONSE_TIMEOUT", "connections.PROBE_TIMEOUT"):
+            self.enterContext(mock.patch(f"kathikon._transport.{name}", HANG))
 
     def nodes(self, *nodes, timeout=HANG, token=None):
         for node in nodes:
@@ -249,7 +249,7 @@ class BlockingTest(Case):
                 self.assertEqual(first.requests[0][1], second.requests[0][1])
 
     def test_what_no_node_has_said_is_no_answer(self):
-        for page in ((200, "back soon"), (302, ""), (404, "no such page"), (500, "oh"), (502, "bad gateway")):
+        for page in ((200, "back soon"), (302, ""), (404, "no such page"), (404, {"type": "about:blank"}), (500, "oh"), (502, "bad gateway")):
             with self.subTest(page):
                 first, second = MadeUpNode(page), MadeUpNode((200, {"here": 2}))
                 self.assertEqual(self.call(self.nodes(first, second), "POST", "/v1/jobs", {"a": 1}), {"here": 2})

@@ -15,8 +15,8 @@ from unittest import mock
 
 import kathikon
 from kathikon._base.settings import Settings
-from kathikon._watchdog.process import Keeper
-from kathikon._watchdog.supervisor import WatchdogLink
+from kathikon._watchdog.process import Watchdog
+from kathikon._watchdog.supervisor import Supervisor
 from .test_transport import HANG, MadeUpNode
 
 JOBS = [{"id": "1", "token": "11", "cancel_requested": False}, {"id": "2", "token": "22", "cancel_requested": False}]
@@ -30,7 +30,7 @@ os.remove(sys.argv[1])
 supervisor.START_TIMEOUT = 600
 
 async def main():
-    link = supervisor.WatchdogLink(settings.settings(sys.argv[2], environment={}))
+    link = supervisor.Supervisor(settings.settings(sys.argv[2], environment={}))
     for _ in range(2):
         while "jobs" not in (message := await link.receive()):
             link.send({"pool": 0, "groups": [], "session": "s", "headers": {}, "cluster": None, "every": 0.1, "limits": []})
@@ -51,7 +51,7 @@ class LinkTest(unittest.TestCase):
         self.assertEqual(done.stdout, "2 jobs from a process\n" * 2, done.stderr)
 
     def test_a_worker_that_stops_while_its_watchdog_starts_closes_both_pipes(self):
-        link = WatchdogLink(Settings(()))
+        link = Supervisor(Settings(()))
 
         async def start_and_stop():
             start = asyncio.ensure_future(link.receive())
@@ -63,15 +63,15 @@ class LinkTest(unittest.TestCase):
         self.assertEqual((link._process.stdin.closed, link._process.stdout.closed), (True, True))
 
 
-class KeeperTest(unittest.TestCase):
+class WatchdogTest(unittest.TestCase):
     def setUp(self):
         self.enterContext(mock.patch("kathikon._watchdog.process.RESPONSE_TIMEOUT_MIN", HANG))
         self.node = MadeUpNode(*[(200, {"jobs": JOBS})] * 500)
         self.addCleanup(self.node.stop)
         theirs, self.to = os.pipe()
         self.heard, theirs_out = os.pipe()
-        keeper = self.keeper = Keeper(theirs, theirs_out, 0, [((self.node.node,), None)], 20.0)
-        self.thread = threading.Thread(target=keeper.run)
+        watchdog = self.watchdog = Watchdog(theirs, theirs_out, 0, [((self.node.node,), None)])
+        self.thread = threading.Thread(target=watchdog.run)
         self.thread.start()
         self.addCleanup(lambda: [os.close(pipe) for pipe in (theirs, self.heard, theirs_out)])
         self.assertEqual(self.hear(), {"pool": 0, "ready": True})
@@ -80,7 +80,7 @@ class KeeperTest(unittest.TestCase):
         return json.loads(os.read(self.heard, 1 << 16))
 
     def tell(self, **more):
-        words = {"session": "s", "number": 1, "who": {}, "headers": {}, "cluster": None, "every": 0.02, "ends": False, "groups": [], "limits": []}
+        words = {"session": "s", "headers": {}, "cluster": None, "every": 0.02, "ends": False, "groups": [], "limits": []}
         os.write(self.to, json.dumps({"pool": 0, **words, **more}).encode() + b"\n")
 
     def end(self):
@@ -113,69 +113,38 @@ class KeeperTest(unittest.TestCase):
         self.end()
         self.assertEqual((self.failed(), self.paths()[-1]), ([], "/v1/sessions/s"))
 
-    def test_after_a_stop_request_it_does_not_reopen_the_session(self):
-        self.node.answers[:] = [(200, {"jobs": JOBS, "number": 1, "wish": "stop"})] * 500
-        self.keeper.ask = 0.02
-        self.until(lambda: self.tell() or self.hear()["wish"])
-        for _ in range(3):
-            self.tell()
-            self.assertEqual(self.hear()["wish"], "stop")
-        paths = self.paths()
-        self.end()
-        self.assertEqual(paths.count("/v1/sessions/s"), 1)
+    def test_a_heartbeat_delivers_a_control_request_without_another_request(self):
+        self.addCleanup(self.end)
+        self.node.answers[:] = [(200, {"jobs": JOBS, "wish": "stop"})] * 500
+        self.tell()
+        self.assertEqual(self.hear()["wish"], "stop")
+        self.assertEqual(set(self.paths()), {"/v1/sessions/s/heartbeat"})
 
     def test_it_uses_a_rotated_token_file_without_waiting_for_the_worker(self):
         self.addCleanup(self.end)
         file = self.enterContext(tempfile.NamedTemporaryFile(buffering=0))
         self.tell(headers={"Authorization": "Bearer kth_old"}, token_file=file.name)
         self.hear()
-        self.assertEqual(self.keeper.pools[0].secret.headers(), {"Authorization": "Bearer kth_old"})
+        self.assertEqual(self.watchdog.pools[0].secret.headers(), {"Authorization": "Bearer kth_old"})
         file.write(b"kth_new")
-        self.assertEqual(self.keeper.pools[0].secret.headers(), {"Authorization": "Bearer kth_new"})
+        self.assertEqual(self.watchdog.pools[0].secret.headers(), {"Authorization": "Bearer kth_new"})
 
-    def test_a_stalled_poll_delays_no_heartbeat(self):
-        pool, stalled, resume = self.keeper.pools[0], threading.Event(), threading.Event()
+    def test_a_stalled_report_for_a_blocked_worker_delays_no_heartbeat(self):
+        stalled, resume = threading.Event(), threading.Event()
         self.addCleanup(self.end)
         self.addCleanup(resume.set)
-        call = pool.call
-
-        def stall_polls(method, *rest):
-            if method != "PUT":
-                return call(method, *rest)
-            stalled.set()
-            resume.wait()
-            return {"number": 1}
-        pool.call, self.keeper.ask = stall_polls, 0.02
+        self.watchdog.pools[0].fail = lambda *_: stalled.set() or resume.wait()
         self.tell()
         self.until(stalled.is_set)
         before = len(self.paths())
         self.until(lambda: len(self.paths()) >= before + 3)
-
-    def test_a_failed_poll_does_not_hide_the_jobs_of_a_heartbeat(self):
-        self.addCleanup(self.end)
-        pool, message = self.keeper.pools[0], {}
-        call = pool.call
-
-        def fail_polls(method, *rest):
-            if method == "PUT":
-                raise ValueError("not JSON")
-            return call(method, *rest)
-
-        def hears_trouble():
-            nonlocal message
-            self.tell()
-            message = self.hear()
-            return "trouble" in message
-        pool.call, self.keeper.ask = fail_polls, 0.02
-        self.until(hears_trouble)
-        self.assertEqual(message.get("jobs"), JOBS)
 
     def test_its_transport_gets_the_access_token_and_the_cluster_id_of_the_worker(self):
         self.addCleanup(self.end)
         self.tell(headers={"Authorization": "Bearer kth_s3cret"}, cluster="aa")
         self.assertEqual(self.hear()["jobs"], JOBS)
         self.assertEqual([self.node.headers[0][name] for name in ("authorization", "kathikon-cluster")], ["Bearer kth_s3cret", "aa"])
-        self.assertEqual(self.keeper.pools[0].transport.settings.cluster.id, "aa")  # the DNS fallback needs the id
+        self.assertEqual(self.watchdog.pools[0].transport.settings.cluster.id, "aa")  # the DNS fallback needs the id
 
     def test_for_one_that_is_held_up_it_minds_time_limits(self):
         self.tell(limits=[["22", time.monotonic() - 2]])

@@ -203,7 +203,7 @@ class WorkerTest(unittest.TestCase):
 
 
 class SteeredTest(unittest.TestCase):
-    @mock.patch("kathikon._watchdog.supervisor.CONTROL_POLL", 0.1)
+    @mock.patch("kathikon._worker.pool.HEARTBEAT_MAX", 0.1)
     def test_a_worker_obeys_an_operator_and_the_program_goes_on(self):
         client = Client()
         with Worker(client, ["steered"], name="steered") as worker:

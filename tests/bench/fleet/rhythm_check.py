@@ -23,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "client/python"))
 from kathikon._base import settings
 from kathikon._transport import http1, nearest, connections, transport
-from kathikon._watchdog import supervisor, process
+from kathikon._watchdog import process
 from kathikon._worker import plan, pool
 
 TRACE_PROGRAM = sys.argv.pop(1)
@@ -104,17 +104,17 @@ class World:
 def real_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[str]:
     """Runs a pool's claims and then its watchdog. They are independent, so each has its own world."""
     claims, heartbeats = World(faults, end_ms), World(faults, end_ms)
-    engine = mock.MagicMock(ttl_ms=60_000, is_stalled=False, identity={"name": "", "host": "", "pid": 1})
-    worker = pool.WorkerPool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
-    worker._transport, worker._session, worker.session_number = claims.transport, "0", 1
+    engine = mock.MagicMock(ttl_ms=60_000, is_stalled=False)
+    worker = pool.Pool(engine, 0, mock.Mock(client=claims, queues=["idle"], concurrency=plan.CONCURRENCY), 0)
+    worker._transport, worker.session, worker.is_open = claims.transport, "0", True
     if holds_lease:
-        worker.held["token"] = mock.Mock(lease=30, limit_at=None)
+        worker.leases.held["token"] = mock.Mock(lease=30, limit_at=None)
     worker.sync_watchdog()
-    watchdog = process.PoolKeeper(mock.Mock(ask=supervisor.CONTROL_POLL), 0, NODES, None)
+    watchdog = process.Renewer(mock.Mock(), 0, NODES, None)
     watchdog.transport = heartbeats.transport
     with claims.installed():
         while True:
-            http1.now(worker.forever(partial(worker._claim, worker._claims.begin(plan.CONCURRENCY, 0))))
+            http1.now(worker.forever(partial(worker._claimer._claim, worker._claimer.claims.begin(plan.CONCURRENCY, 0))))
     with heartbeats.installed():
         while True:
             watchdog.receive(engine.watchdog.send.call_args.args[0])
@@ -150,7 +150,7 @@ class Rhythm(unittest.TestCase):
                 with self.subTest(faults=faults, holds_lease=holds_lease):
                     real, simulated = (sorted(parse(line) for line in requests(faults, holds_lease) if "/readyz" not in line)
                                        for requests in (real_requests, simulated_requests))
-                    self.assertEqual(len({request[1] for request, _ in real}), 4)
+                    self.assertEqual(len({request[1] for request, _ in real}), 3)
                     for theirs, ours in zip(real, simulated, strict=True):
                         self.assertEqual(theirs[0], ours[0], (theirs, ours))
                         self.assertLessEqual(max(abs(a - b) for a, b in zip(theirs[1], ours[1])), ROUNDING_MS, (theirs, ours))

@@ -25,7 +25,7 @@ struct worker {
     bool is_new; /* Otherwise, its watchdog starts connected and at a random point of its period. */
     bool has_lost_session, has_lost_lease;
     int64_t pause_ms; /* The backoff, or 0 if the latest claim has succeeded. */
-    int64_t leased_at, served_at, heartbeat_at, renewed_at, polled_at;
+    int64_t leased_at, served_at, heartbeat_at, renewed_at;
 };
 
 static struct worker workers[WORKERS_MAX];
@@ -91,30 +91,11 @@ static void claim(void *owner)
     transport_call(&worker->claims, &call);
 }
 
-/* Opens the session, or polls it for a control request. */
-static void put_session(struct transport *transport, void (*on_end)(void *, int, const char *))
-{
-    const struct worker *worker = transport->owner;
-    struct call call = {.timeout_ms = CALL_TIMEOUT_MS, .on_end = on_end};
-    (void)snprintf(call.request, sizeof call.request, "PUT /v1/sessions/" SESSION, worker->number);
-    (void)snprintf(call.fields, sizeof call.fields,
-                   "\"name\":\"fleet\",\"host\":\"bench\",\"pid\":%d", worker->number);
-    transport_call(transport, &call);
-}
-
 static void schedule_heartbeat(struct worker *worker, bool has_succeeded)
 {
     if (worker->has_lost_session) return;
     int64_t interval = has_succeeded ? heartbeat_interval(worker) : HEARTBEAT_RETRY_MS;
     transport_sleep(&worker->watchdog, worker->heartbeat_at + interval, heartbeat);
-}
-
-static void on_control_poll(void *owner, int status, const char *response)
-{
-    struct worker *worker = owner;
-    bool has_succeeded = check_status(worker, status, response);
-    if (has_succeeded) worker->polled_at = worker->heartbeat_at;
-    schedule_heartbeat(worker, has_succeeded);
 }
 
 static void on_heartbeat(void *owner, int status, const char *response)
@@ -126,11 +107,7 @@ static void on_heartbeat(void *owner, int status, const char *response)
         if (had_lease && strstr(response, "\"token\"") == NULL) worker->has_lost_lease = true;
         worker->renewed_at = worker->heartbeat_at;
     }
-    if (has_succeeded && worker->heartbeat_at >= worker->polled_at + HEARTBEAT_MS) {
-        put_session(&worker->watchdog, on_control_poll);
-    } else {
-        schedule_heartbeat(worker, has_succeeded);
-    }
+    schedule_heartbeat(worker, has_succeeded);
 }
 
 static void heartbeat(void *owner)
@@ -151,7 +128,6 @@ static void on_open(void *owner, int status, const char *response)
         return;
     }
     int64_t age = worker->is_new ? 0 : network_random(HEARTBEAT_MS);
-    worker->polled_at = network_now_ms() - age;
     worker->heartbeat_at = network_now_ms() - age % heartbeat_interval(worker);
     schedule_heartbeat(worker, true);
     claim(worker);
@@ -160,7 +136,11 @@ static void on_open(void *owner, int status, const char *response)
 static void open_session(void *owner)
 {
     struct worker *worker = owner;
-    put_session(worker->is_new ? &worker->claims : &worker->watchdog, on_open);
+    struct call call = {.timeout_ms = CALL_TIMEOUT_MS, .on_end = on_open};
+    (void)snprintf(call.request, sizeof call.request, "PUT /v1/sessions/" SESSION, worker->number);
+    (void)snprintf(call.fields, sizeof call.fields,
+                   "\"name\":\"fleet\",\"host\":\"bench\",\"pid\":%d", worker->number);
+    transport_call(worker->is_new ? &worker->claims : &worker->watchdog, &call);
 }
 
 void workers_start(int first, int count, int64_t ramp_ms, enum survey_mode mode)

@@ -34,7 +34,8 @@ documented() {
 # A copy of pip in each environment would take longer than the installation.
 pip() { /usr/bin/python3 -m pip ${environment:+--python "$environment/bin/python"} "$@"; }
 
-# runs_python NAME COMMAND...: installs the package with the command in a new environment, then a worker does a task there.
+# runs_python NAME COMMAND...: installs the package with the command in a new environment, and runs a job there. The worker's
+# watchdog must be a process, because a worker whose watchdog cannot start only warns and uses a thread.
 runs_python() {
   local environment=$scratch/$1
   quietly /usr/bin/python3 -m venv --without-pip "$environment"
@@ -44,8 +45,10 @@ runs_python() {
     >"$scratch/python/tasks.py"
   (cd "$scratch/python" && "$environment/bin/python" -B -c 'from kathikon import Worker
 from tasks import add
-with Worker():
-    assert add.enqueue(1, b=2).result(60) == 3') >"$scratch/said" 2>&1 || fail "$*: $(cat "$scratch/said")"
+with Worker() as worker:
+    assert add.enqueue(1, b=2).result(60) == 3
+    watchdog = worker._engine.watchdog
+    assert not watchdog._in_thread and watchdog._process.poll() is None, "the watchdog is not a process"') >"$scratch/said" 2>&1 || fail "$*: $(cat "$scratch/said")"
   passed "${*:2}"
 }
 

@@ -253,7 +253,7 @@ class Attempt:
 
     def _note_snooze(self) -> None:
         if self._checkpoint:
-            self._checkpoint.note_snooze()
+            self._checkpoint.deferred.note_snooze()
 
     def _open_checkpoint(self) -> Checkpoint:
         with self._lock:

@@ -142,7 +142,7 @@ def _dropped(why: str) -> Outcome:
 def of_error(error: BaseException, attempt: Attempt, discard_on: tuple[type[Exception], ...] = ()) -> Outcome | None:
     """Return the outcome for an exception, or None if the lease is lost and there is nothing to report."""
     outcome = _classify(_unwrapped(error), attempt, discard_on)
-    if outcome and outcome[0] == "snooze" and attempt._checkpoint and attempt._checkpoint.is_undone_by_snooze() and not attempt.stopping:
+    if outcome and outcome[0] == "snooze" and attempt._checkpoint and attempt._checkpoint.deferred.is_undone_by_snooze() and not attempt.stopping:
         return "fail", {"reason": SNOOZE_LOOP, "permanent": True}
     outcome = final_if_unsavable(outcome, attempt)
     if attempt._reason in ("shutdown", "lost") and outcome and outcome[0] == "fail" and "permanent" not in outcome[1] and not is_deliberate(error):

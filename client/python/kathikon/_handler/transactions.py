@@ -1,4 +1,4 @@
-"""The database transactions that a step can be part of. A step is saved only after they have committed."""
+"""The database transactions that a step can be part of. A step or a checkpoint is saved only after they have committed."""
 from __future__ import annotations
 
 import sys
@@ -6,6 +6,9 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from typing import Any, Protocol
+
+from .._base.logs import log
+from ..errors import Stopped
 
 
 class Transaction(Protocol):
@@ -83,10 +86,10 @@ class HookTransaction:
 
 
 class Commit:
-    """Calls `then` once all of the transactions have committed."""
+    """Calls `save` once all of the transactions have committed. `what` names the saved thing in a warning."""
 
-    def __init__(self, transactions: list[Transaction], then: Callable[[], None]) -> None:
-        self.transactions, self.then = transactions, then
+    def __init__(self, transactions: list[Transaction], save: Callable[[], None], what: str = "") -> None:
+        self.transactions, self._save, self._what = transactions, save, what
         self._waiting: dict[Callable[[], None], Transaction] = {}
         for transaction in transactions:
             self._wait_for(transaction)
@@ -94,10 +97,65 @@ class Commit:
     def is_rolled_back(self) -> bool:
         return not all(transaction.will_call(callback) for callback, transaction in list(self._waiting.items()))
 
+    def run(self) -> None:
+        try:
+            self._save()
+        except (Exception, Stopped) as error:  # an exception would fail a job whose work is committed
+            log.warning("%s was committed but not saved, so a retry may repeat its work: %s", self._what, error)
+
     def _wait_for(self, transaction: Transaction) -> None:
         def committed() -> None:
             if self._waiting.pop(committed, None) and not self._waiting:
-                self.then()
+                self.run()
 
         self._waiting[committed] = transaction
         transaction.on_commit(committed)
+
+
+@dataclass
+class DeferredSave:
+    number: int  # commit callbacks run in any order
+    commit: Commit
+    value: Any = None
+    is_unmarked: bool = False  # whether the handler has omitted `external`
+
+
+class DeferredSaves:
+    """The calls of save_checkpoint() that wait for a commit. The checkpoint's lock guards them, except during a snooze."""
+
+    def __init__(self, what: str) -> None:
+        self._what = what
+        self._saves: list[DeferredSave] = []  # oldest first
+        self._snoozed: list[DeferredSave] = []  # the unmarked saves that were waiting when the handler snoozed
+        self._last = self._written = 0
+
+    def add(self, value: Any, transactions: list[Transaction], is_marked: bool, write: Callable[[DeferredSave], None]) -> None:
+        if (save := self.latest()) is None or save.commit.transactions != transactions:
+            self._last += 1
+            new: DeferredSave = DeferredSave(self._last, Commit(transactions, lambda: write(new), self._what))
+            self._saves.append(save := new)
+        save.value, save.is_unmarked = value, not is_marked
+
+    def latest(self) -> DeferredSave | None:
+        while self._saves and not self._is_waiting(self._saves[-1]):
+            self._saves.pop()
+        return self._saves[-1] if self._saves else None
+
+    def supersede(self) -> None:
+        """Drop all saves so far, because a later value has been written."""
+        self._written = self._last
+
+    def take(self, save: DeferredSave) -> bool:
+        """Return whether a committed save is newer than the written value, which it then replaces."""
+        is_newer, self._written = save.number > self._written, max(save.number, self._written)
+        return is_newer
+
+    def note_snooze(self) -> None:
+        """Record the saves that a snooze is about to roll back."""
+        self._snoozed = [save for save in list(self._saves) if save.is_unmarked and self._is_waiting(save)] or self._snoozed
+
+    def is_undone_by_snooze(self) -> bool:
+        return any(save.number > self._written and save.commit.is_rolled_back() for save in self._snoozed)
+
+    def _is_waiting(self, save: DeferredSave) -> bool:
+        return save.number > self._written and not save.commit.is_rolled_back()

@@ -104,8 +104,10 @@ class RetryPolicy:
 
 def is_from_node(target: str, response: Response) -> bool:
     """Return whether the response came from a node rather than a proxy. A node responds with JSON, except for backups,
-    metrics and health checks.
+    metrics and health checks. A 404 also needs the node's problem type, because a worker would give up its leases.
     """
+    if response.status == 404 and rejection(response).type != "not_found":
+        return False
     is_other = not target.startswith("/v1/") or target.startswith("/v1/cluster/backup?")
     return response.is_json() or (response.status < 300 and is_other)
 

@@ -1,7 +1,7 @@
 """The watchdog process. It renews leases even while a handler holds the GIL, and reports a crashed or hung worker.
 
 The two processes exchange JSON lines, each about one of the worker's pools. A line from the worker holds the pool's full
-state: {"pool", "session", "number", "who", "headers", "token_file", "cluster", "every", "ends", "groups", "limits"}. The worker replies
+state: {"pool", "session", "headers", "token_file", "cluster", "every", "ends", "groups", "limits"}. The worker replies
 to every line from the watchdog, so a missing reply means that the worker is blocked. The exception is the question
 {"pool", "asked"}, which the watchdog returns at once with the time of its latest renewal. Durations are in seconds.
 """
@@ -25,7 +25,6 @@ from .._base.tls import TlsFiles
 from .._transport.transport import Transport
 
 POLL_INTERVAL = 0.5  # interval between checks that the worker is alive
-HELPER_CHECK_INTERVAL = 0.05  # interval between checks for a due heartbeat while another request is in flight
 RESPONSE_TIMEOUT_MIN, RESPONSE_TIMEOUT_MAX = 1.0, 4.0  # within these bounds, the timeout is the heartbeat interval
 KILL_ROUNDS_MAX = 100  # how many times to look for process groups that started while a session was being killed
 BLOCKED_WARN = 5.0  # warn when the worker has been blocked for this long
@@ -34,7 +33,7 @@ CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; without it, t
 
 
 class Forwarded(Secret):
-    """The access token and the process id that the worker last sent. A valid token file takes precedence, because it may be newer."""
+    """The access token that the worker last sent. A valid token file takes precedence, because it may be newer."""
 
     def __init__(self) -> None:
         self.latest: dict[str, str] = {}
@@ -50,14 +49,12 @@ class Forwarded(Secret):
             return self.latest
 
 
-class Keeper:
-    """The watchdog. `parent` is the worker's pid, or 0 if the watchdog runs as a thread of the worker. `ask` is the
-    poll interval for control requests.
-    """
+class Watchdog:
+    """The watchdog. `parent` is the worker's pid, or 0 if the watchdog runs as a thread of the worker."""
 
-    def __init__(self, read: int, write: int, parent: int, pools: list[tuple[tuple[Node, ...], TlsFiles | None]], ask: float) -> None:
-        self.read, self.write, self.parent, self.ask = read, write, parent, ask
-        self.pools = [PoolKeeper(self, index, *pool) for index, pool in enumerate(pools)]
+    def __init__(self, read: int, write: int, parent: int, pools: list[tuple[tuple[Node, ...], TlsFiles | None]]) -> None:
+        self.read, self.write, self.parent = read, write, parent
+        self.pools = [Renewer(self, index, *pool) for index, pool in enumerate(pools)]
         self.lock = threading.Lock()  # guards `out`
         self.out = b""
         self.groups: list[int] = []  # the leaders of the handler processes
@@ -96,7 +93,7 @@ class Keeper:
                     for message in map(json.loads, lines):
                         self.dispatch(self.pools[message["pool"]], message)
 
-    def dispatch(self, pool: PoolKeeper, message: dict[str, Any]) -> None:
+    def dispatch(self, pool: Renewer, message: dict[str, Any]) -> None:
         if "asked" in message:  # the pool's thread may be waiting for a node
             self.flush(json.dumps({**message, "renewed": pool.renewed_at}).encode() + b"\n")
         else:
@@ -125,46 +122,41 @@ class Keeper:
             return False
 
 
-class PoolKeeper(threading.Thread):
+class Renewer(threading.Thread):
     """Keeps one pool's session alive. Each pool has a thread, so that an unreachable cluster delays no other cluster."""
 
-    def __init__(self, keeper: Keeper, index: int, nodes: tuple[Node, ...], tls: TlsFiles | None) -> None:
-        super().__init__(name="kathikon keeper", daemon=True)
-        self.keeper, self.index = keeper, index
+    def __init__(self, watchdog: Watchdog, index: int, nodes: tuple[Node, ...], tls: TlsFiles | None) -> None:
+        super().__init__(name="kathikon watchdog", daemon=True)
+        self.watchdog, self.index = watchdog, index
         self.inbox: deque[dict[str, Any]] = deque(maxlen=1)
         self.bell = threading.Event()
         self.secret = Forwarded()
         self.transport = Transport(Settings(nodes, tls=tls, secret=self.secret))
         self.worker: dict[str, Any] = {}
         self.awaiting_since: float | None = None  # when the message that awaits a reply was sent
-        self.sent_at = self.polled_at = self.renewed_at = 0.0
-        self.wish: str | None = None  # the session's latest control request
-        self.helper = threading.Thread()  # see follow_up()
-        self.helper_errors: deque[dict[str, str]] = deque(maxlen=1)  # a message for the worker
+        self.sent_at = self.renewed_at = 0.0
+        self.helper = threading.Thread()  # runs handle_blocked(), so that its requests delay no heartbeat
 
     def run(self) -> None:
         self.send(ready=True)
-        while not self.keeper.has_worker_exited or self.inbox:
-            self.bell.wait(0.01 if self.keeper.out else min(self.keeper.ask, self.due() - time.monotonic()))
+        while not self.watchdog.has_worker_exited or self.inbox:
+            self.bell.wait(0.01 if self.watchdog.out else min(threading.TIMEOUT_MAX, self.due() - time.monotonic()))
             self.bell.clear()
             if self.inbox:
                 self.receive(self.inbox.pop())
-            self.keeper.flush()
-            if time.monotonic() < self.due() or self.keeper.has_worker_exited:
+            self.watchdog.flush()
+            if time.monotonic() < self.due() or self.watchdog.has_worker_exited:
                 continue
-            if self.keeper.is_stopped():
+            if self.watchdog.is_stopped():
                 time.sleep(POLL_INTERVAL)  # the heartbeat stays overdue, so the loop does not wait
             else:
                 self.heartbeat()
-        if self.helper.is_alive():  # a late poll would reopen the session
-            self.helper.join()
         self.report_exit()
         self.transport.close()
 
     def receive(self, worker: dict[str, Any]) -> None:
         if worker.get("session") != self.worker.get("session"):
-            self.sent_at = self.polled_at = time.monotonic()
-            self.wish = None
+            self.sent_at = time.monotonic()
         if worker["cluster"] != self.worker.get("cluster"):
             self.transport.settings.cluster.id = worker["cluster"]
         self.secret.follow(worker)
@@ -173,10 +165,10 @@ class PoolKeeper(threading.Thread):
     def send(self, **fields: Any) -> None:
         if self.awaiting_since is None:
             self.awaiting_since = time.monotonic()
-            self.keeper.flush(json.dumps({"pool": self.index, **fields}).encode() + b"\n")
+            self.watchdog.flush(json.dumps({"pool": self.index, **fields}).encode() + b"\n")
 
     def due(self) -> float:
-        return self.sent_at + min(float(self.worker["every"]), self.keeper.ask) if self.worker.get("session") else float("inf")
+        return self.sent_at + float(self.worker["every"]) if self.worker.get("session") else float("inf")
 
     # ---- Requests to the cluster ----
 
@@ -184,55 +176,33 @@ class PoolKeeper(threading.Thread):
         self.sent_at = now = time.monotonic()
         session = self.worker["session"]
         try:
-            jobs = self.call("POST", f"/v1/sessions/{session}/heartbeat")["jobs"]  # first, because a poll would reopen an expired session
-            self.renewed_at = now
-            # After a stop request, a poll could reopen the session that the worker has just closed.
-            polls = now >= self.polled_at + self.keeper.ask and self.wish != "stop"
-            if not self.helper.is_alive() and (polls or self.awaiting_since is not None):
-                self.helper = threading.Thread(target=self.follow_up, args=(self.worker, now, jobs, polls), daemon=True)
-                try:
-                    self.helper.start()
-                except RuntimeError:  # the process is at its thread limit
-                    self.helper.run()
-            while self.helper.is_alive() and time.monotonic() < self.due():
-                self.helper.join(HELPER_CHECK_INTERVAL)
-                if self.inbox:  # a new job may have a shorter lease
-                    self.receive(self.inbox.pop())
-            problem = self.helper_errors.pop() if self.helper_errors else {}
-            if "over" in problem:
-                self.send(**problem)
-            elif session == self.worker.get("session"):
-                self.send(at=now, jobs=jobs, wish=self.wish, **problem)
+            response = self.call("POST", f"/v1/sessions/{session}/heartbeat")
         except (errors.NotFound, errors.Conflict):
-            self.send(over=session)
+            return self.send(over=session)
         except (errors.Error, ValueError) as error:  # ValueError: the response is not valid JSON
             self.sent_at = now - max(0.0, self.worker["every"] - 1)  # retry in one second
-            self.send(trouble=str(error))
-
-    def follow_up(self, worker: dict[str, Any], now: float, jobs: list[dict[str, Any]], polls: bool) -> None:
-        """Send the requests that follow a heartbeat. Runs in the helper thread, so that they cannot delay the next heartbeat."""
-        try:
-            if polls:
-                content = self.call("PUT", f"/v1/sessions/{worker['session']}", worker["who"])
-                if content["number"] != worker["number"]:
-                    return self.helper_errors.append({"over": worker["session"]})
-                self.polled_at, self.wish = now, content.get("wish")
-            if (since := self.awaiting_since) is not None:
-                self.handle_blocked(now - since, jobs)
-        except (errors.NotFound, errors.Conflict):
-            self.helper_errors.append({"over": worker["session"]})
-        except (errors.Error, ValueError) as error:
-            self.helper_errors.append({"trouble": str(error)})
+            return self.send(trouble=str(error))
+        self.renewed_at = now
+        if self.awaiting_since is not None and not self.helper.is_alive():
+            self.helper = threading.Thread(target=self.handle_blocked, args=(now - self.awaiting_since, response["jobs"]), daemon=True)
+            try:
+                self.helper.start()
+            except RuntimeError:  # the process is at its thread limit
+                self.helper.run()
+        self.send(at=now, jobs=response["jobs"], wish=response.get("wish"))
 
     def handle_blocked(self, blocked_for: float, jobs: list[dict[str, Any]]) -> None:
         """Enforce time limits for a blocked worker, and warn or fail its jobs if it stays blocked."""
-        if blocked_for >= BLOCKED_WARN and not self.keeper.warned:
-            self.keeper.warned = True
+        if blocked_for >= BLOCKED_WARN and not self.watchdog.warned:
+            self.watchdog.warned = True
             print(f"kathikon: a handler has blocked the worker for {blocked_for:.0f} s; consider process=True", file=sys.stderr, flush=True)
         late = {token for token, at in self.worker["limits"] if time.monotonic() >= at + 1}
-        self.fail([job for job in jobs if job["token"] in late], "time limit")
-        if blocked_for >= BLOCKED_MAX:
-            self.fail(jobs, "the worker hangs")
+        try:
+            self.fail([job for job in jobs if job["token"] in late], "time limit")
+            if blocked_for >= BLOCKED_MAX:
+                self.fail(jobs, "the worker hangs")
+        except (errors.Error, ValueError) as error:  # the next heartbeat tries again
+            print(f"kathikon: cannot fail the jobs of the blocked worker yet: {error}", file=sys.stderr, flush=True)
 
     def report_exit(self) -> None:
         until = time.monotonic() + CRASH_REPORT_TIMEOUT
@@ -261,13 +231,13 @@ class PoolKeeper(threading.Thread):
         return self.transport.call(method, path, body, timeout=seconds * shares)
 
 
-def main(parent: int, pools: list[tuple[list[list[Any]], list[str | None] | None]], ask: float) -> None:
+def main(parent: int, pools: list[tuple[list[list[Any]], list[str | None] | None]]) -> None:
     """Run the watchdog as a process whose standard input and output lead to the worker."""
     try:
         clusters = [(tuple(Node(*node) for node in nodes), TlsFiles(*files) if files else None) for nodes, files in pools]
     except errors.Invalid as error:
         sys.exit(f"kathikon: {error}")
-    Keeper(0, 1, parent, clusters, ask).run()
+    Watchdog(0, 1, parent, clusters).run()
 
 
 def process_groups(session: int) -> set[int]:

@@ -11,17 +11,16 @@ from typing import IO, Any
 
 from .._base.logs import log
 from .._base.settings import Settings
-from .process import Keeper
+from .process import Watchdog
 from .program import COMMAND, program
 
-CONTROL_POLL = 20.0  # seconds between polls for control requests
 START_TIMEOUT = 15.0  # startup timeout in seconds
 # Set in the watchdog's environment. If sys.executable is not a Python interpreter, starting the watchdog runs the
 # application again, and Worker uses this variable to detect that and exit.
 WATCHDOG_MARKER = "KATHIKON_KEEPER"
 
 
-class WatchdogLink:
+class Supervisor:
     """Manages the watchdog, given the settings of each pool. Use it only from the engine's event loop."""
 
     def __init__(self, *pools: Settings) -> None:
@@ -73,15 +72,15 @@ class WatchdogLink:
         ours_from, theirs_to = os.pipe()
 
         def run() -> None:
-            Keeper(theirs, theirs_to, 0, [(pool.nodes, pool.tls) for pool in self._pools], CONTROL_POLL).run()
+            Watchdog(theirs, theirs_to, 0, [(pool.nodes, pool.tls) for pool in self._pools]).run()
             os.close(theirs)
             os.close(theirs_to)
-        threading.Thread(target=run, name="kathikon keeper", daemon=True).start()
+        threading.Thread(target=run, name="kathikon watchdog", daemon=True).start()
         return await self._connect(open(ours, "wb", 0), open(ours_from, "rb", 0))
 
     async def _start_process(self) -> dict[str, Any]:
         nodes = [[[node.host, node.port, node.tls] for node in pool.nodes] for pool in self._pools]
-        text = program(os.getpid(), list(zip(nodes, self._tls_files)), CONTROL_POLL)
+        text = program(os.getpid(), list(zip(nodes, self._tls_files)))
         self._process = subprocess.Popen(
             [sys.executable, "-I", "-S", "-c", COMMAND], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             start_new_session=True, env={**os.environ, WATCHDOG_MARKER: "1"},

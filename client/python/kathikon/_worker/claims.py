@@ -18,7 +18,7 @@ class Claim:
     is_extra: bool  # other claims were open when this claim began
     is_retry: bool = False
     sender: asyncio.Future[Any] | None = None
-    undecodable: Exception | None = None  # the decoder's error
+    wants_text: bool = False  # its response could not be decoded, so it requests the payloads as text
 
 
 class Claims:
@@ -33,15 +33,10 @@ class Claims:
         self._is_prefetch_ample = False
 
     def can_begin(self) -> bool:
-        has_room = len(self.open) < self._limit and not self.has_open_up_to(self.last + 1 - NUMBERS_KEPT)
-        return has_room and not any(claim.undecodable for claim in self.open)
+        return len(self.open) < self._limit and self.last + 1 - self.oldest_open() < NUMBERS_KEPT
 
-    def error_to_recover(self) -> Exception | None:
-        """Return an error if only undecodable claims are open. Until then, a heartbeat cannot tell their jobs from others."""
-        return self.open[0].undecodable if self.open and all(claim.undecodable for claim in self.open) else None
-
-    def has_open_up_to(self, number: int) -> bool:
-        return bool(self.open) and self.open[0].number <= number
+    def oldest_open(self) -> float:
+        return self.open[0].number if self.open else math.inf
 
     def begin(self, free: int, prefetch: int) -> Claim:
         """Return a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow."""

@@ -20,14 +20,14 @@ from .._base.process_local import ProcessLocal
 from .._base.reason import cut
 from .._handler.attempt import Attempt
 from .._handler.outcome import Outcome
-from .._watchdog.supervisor import WatchdogLink
+from .._watchdog.supervisor import Supervisor
 from . import session
 from .django_connections import Connections
 from .executors import Coroutines
 from .health import HealthFile
 from .held import ClaimedJob
 from .plan import PoolPlan, is_equivalent, spans_clusters
-from .pool import WorkerPool
+from .pool import Pool
 from .processes import Processes
 
 CLEANUP_TIME = 2.0  # the last part of the grace period, in which stopped handlers can clean up
@@ -54,9 +54,9 @@ class Engine:
         self.loop: asyncio.AbstractEventLoop = asyncio.SelectorEventLoop()
         self.coroutines = Coroutines(loop, connections)
         self.ttl_ms = session.ttl_ms()
-        self.pools = [WorkerPool(self, index, plan, prefetch) for index, plan in enumerate(plans)]
+        self.pools = [Pool(self, index, plan, prefetch) for index, plan in enumerate(plans)]
         self.processes = Processes(partial(self.call, self.pools[0].sync_watchdog), jobs_per_process, connections.shared)
-        self.watchdog = WatchdogLink(*(plan.client.transport.settings for plan in plans))
+        self.watchdog = Supervisor(*(plan.client.transport.settings for plan in plans))
         self.identity = {"name": cut(name, 64), "host": cut(socket.gethostname(), 64), "pid": os.getpid(), "ttl_ms": self.ttl_ms}
         self.is_embedded = embedded
         self.is_stalled = False  # see check_hung()
@@ -137,26 +137,26 @@ class Engine:
                     held.work.interrupt()
             await self._until_idle(SHORT_WAIT)
         for pool in self.pools:  # closing the session would requeue these jobs
-            pool.slots.fail_overdue(*pool.held.values())
+            pool.slots.fail_overdue(*pool.leases.held.values())
         await self._until_idle(CLEANUP_TIME, lambda held: held.attempt._has_timed_out)
         await self._close()
 
     async def _close(self) -> None:
-        requeued = sum(len(pool.released | {held.attempt.id for held in pool.held.values()}) for pool in self.pools)
+        requeued = sum(len(pool.released | {held.attempt.id for held in pool.leases.held.values()}) for pool in self.pools)
         for held in self._jobs():
             held.attempt._is_abandoned = True
         for pool in self.pools:
-            pool.held.clear()
+            pool.leases.held.clear()
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*(pool.close() for pool in self.pools))
-        self.watchdog.close(at_once=not any(pool.session_number for pool in self.pools))
+        self.watchdog.close(at_once=not any(pool.is_open for pool in self.pools))
         self.processes.close()
         self.coroutines.close()
         log.info("stopped; %d jobs requeued", requeued)
 
     def _jobs(self) -> list[ClaimedJob]:
-        return [held for pool in self.pools for held in pool.held.values()]
+        return [held for pool in self.pools for held in pool.leases.held.values()]
 
     async def _read_watchdog(self) -> None:
         message = await self.watchdog.receive()

@@ -73,7 +73,7 @@ class Threads:
         if self._spare:
             self._spare -= 1
         else:
-            threading.Thread(target=self._serve, name="kathikon place", daemon=True).start()
+            threading.Thread(target=self._serve, name="kathikon executor", daemon=True).start()
         work = Work(function, on_end)
         with self._lock:
             self._waiting.append(work)

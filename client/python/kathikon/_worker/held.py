@@ -2,16 +2,18 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import logging
 import time
 from collections.abc import Callable
 from typing import Any
 
 from .._base.logs import log
-from .._base.reason import text_of
+from .._base.reason import headline, text_of
 from .._handler.attempt import Attempt
 from .._handler.results import payload
 from .executors import Work
+from .leases import Lease
 
 
 class Progress:
@@ -30,33 +32,32 @@ class Progress:
             self._on_first(self._token)
 
 
-class ClaimedJob:
+class ClaimedJob(Lease):
     """A job that this worker has claimed, identified by its lease token, which `on_first_progress` receives."""
 
     has_failed = False
+    unreadable: str | None = None  # why the job's payloads cannot be decoded
+    limit_at: float | None = None
+    work: Work | None = None  # set while the handler runs
+    timer: asyncio.TimerHandle | None = None  # for the time limit
+    error: BaseException | None = None  # set if the attempt failed and its task has a final-failure hook
 
-    def __init__(self, job: dict[str, Any], requested_at: float, on_first_progress: Callable[[str], None]) -> None:
-        self.token: str = job["token"]
+    def __init__(self, job: dict[str, Any], requested_at: float, on_first_progress: Callable[[str], None], has_text_payloads: bool = False) -> None:
+        super().__init__(job["token"], job["lease_ms"] / 1000, requested_at, time.monotonic())
         self.progress = Progress(self.token, on_first_progress)
         self.attempt = attempt = Attempt(job, self.progress.record)
-        args = payload(job, "args")  # missing or empty if the CLI enqueued the job without arguments
-        attempt.args, attempt.meta = {} if args in (None, "") else args, payload(job, "meta")
-        self.lease: float = job["lease_ms"] / 1000
-        self.requested_at = requested_at  # when the claim was sent, which is the earliest start of the lease
-        self.since = time.monotonic()
-        self.limit_at: float | None = None
-        self.is_running = True
-        self.is_loss_presumed = False  # no node has confirmed the loss, so the lease may outlast an outage
-        self.work: Work | None = None  # set while the handler runs
-        self.timer: asyncio.TimerHandle | None = None  # for the time limit
-        self.error: BaseException | None = None  # set if the attempt failed and its task has a final-failure hook
+        args, attempt.meta = payload(job, "args"), payload(job, "meta")
+        if has_text_payloads:
+            args, attempt.meta = self._decoded(args), self._decoded(attempt.meta)
+        attempt.args = {} if args in (None, "") else args  # the CLI can enqueue a job without arguments
 
-    def lose(self, why: str, is_presumed: bool = False) -> None:
-        """Ask the handler to stop, because the lease is lost and another worker may have the job."""
-        self.is_loss_presumed = is_presumed
-        if self.is_running and self.attempt._reason != "lost":
-            log.warning("job %s (%s) lost its lease and will be retried: %s", self.attempt.id, self.attempt.worker, why)
-            self.attempt.stop("lost")
+    def _decoded(self, text: Any) -> Any:
+        try:
+            return json.loads(text) if isinstance(text, str) else text
+        except (ValueError, RecursionError) as error:
+            if not isinstance(error, json.JSONDecodeError):  # valid JSON, but nested too deeply or with a huge number
+                self.unreadable = f"its worker cannot read it: {headline(error)}"
+            return text
 
     def log_end(self, verb: str, fields: dict[str, Any]) -> None:
         if verb == "complete" and not log.logger.isEnabledFor(logging.INFO):

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from .._base.logs import warn_once
@@ -101,9 +100,3 @@ def _distinct(clients: list[Client]) -> list[Client]:
     """Return the clients without equivalent ones, which would double a queue's concurrency. Prefer those with more addresses."""
     ranked = sorted(dict.fromkeys(clients), key=lambda client: -len(client.transport.settings.nodes))
     return [client for index, client in enumerate(ranked) if not any(is_equivalent(client, other) for other in ranked[:index])]
-
-
-def may_claim(permissions: list[str], queue: str) -> bool:
-    """Return whether any of a user's permissions, such as "enqueue,claim:mail.*", allows claims from the queue."""
-    return "cluster" in permissions or any("claim" in verbs.split(",") and fnmatchcase(queue, pattern)
-                                           for verbs, _, pattern in (one.partition(":") for one in permissions))

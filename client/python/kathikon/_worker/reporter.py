@@ -1,4 +1,4 @@
-"""Reports job outcomes to the cluster. Completions and releases share bulk requests. Durations are in seconds."""
+"""Reports job outcomes and progress to the cluster. Completions and releases share bulk requests. Durations are in seconds."""
 from __future__ import annotations
 
 import asyncio
@@ -12,11 +12,13 @@ from .._base.reason import REASON_BYTES, cut
 from .._base.retries import PAUSE, PAUSE_MAX, should_resend
 from .._handler.outcome import after_rejection
 from .._transport.transport import UPLOAD_BYTES, encode
+from .held import ClaimedJob
 
 SENDERS_MAX = 2  # bulk requests in flight for each verb
 ROWS_MAX = 256
 BYTES_MAX = 1 << 20  # for the results in one request
 TIMEOUT_FACTOR_MAX = 16
+PROGRESS_INTERVAL = 0.5
 
 
 class Report(NamedTuple):
@@ -63,6 +65,20 @@ class Reporter:
             log.warning("job %s: the outcome was not recorded: %s", id, error)
         finally:
             self._on_reported(token, state)
+
+    async def follow_progress(self, find: Callable[[], ClaimedJob | None]) -> None:
+        """Send a job's latest progress at regular intervals until its handler finishes."""
+        while (held := find()) is not None and held.is_running:
+            await self.send_progress(held)
+            await asyncio.sleep(PROGRESS_INTERVAL)
+
+    async def send_progress(self, held: ClaimedJob) -> None:
+        if (latest := held.progress.latest) is not None and latest is not held.progress.sent:
+            held.progress.sent = percent, note = latest
+            try:
+                await self._post(f"/v1/jobs/{held.attempt.id}/progress", {"token": held.token, "percent": percent, "note": cut(note, 255)}, 1)
+            except (errors.Error, TypeError) as error:
+                log.info("job %s: progress was not stored: %s", held.attempt.id, error)
 
     def _senders_max(self) -> int:
         return 1 if self._is_busy() else SENDERS_MAX

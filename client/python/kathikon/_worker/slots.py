@@ -121,6 +121,8 @@ class Slots:
             self._finish(held, of_stop(attempt._reason))
         elif time.monotonic() >= held.requested_at + held.lease:  # another worker may have the job
             self._finish(held, ("release", {}))
+        elif held.unreadable is not None:
+            self._finish(held, self.unsupported.outcome(held.unreadable))
         elif task is None:
             self._finish(held, self.unsupported.unknown_task(attempt.worker, sorted(tasks)))
         else:
