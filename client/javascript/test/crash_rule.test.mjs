@@ -3,45 +3,105 @@ import assert from "node:assert/strict";
 import {spawnSync} from "node:child_process";
 import process from "node:process";
 import {test} from "node:test";
-import {Engine} from "../lib/worker/engine.js";
-import {shared} from "../lib/base/shared.js";
+import {crashReport} from "../lib/watchdog/crash_rule.js";
 import {WatchedSession} from "../lib/watchdog/watched_session.js";
 
-const job = (attempt, limit, state) => ({id: "guess", claimed: {id: `${attempt} of ${limit}`, attempt, max_attempts: limit}, ...state});
-const ended = {ended: true};
+const crash = "the worker's process ended";
+const recordOf = (reasons, requeues) => ({
+  errors: reasons.map((reason) => ({reason})),
+  history: ["enqueued", "claimed", ...Array(requeues).fill(["released", "claimed"]).flat()].map((event) => ({event})),
+});
+const histories = {
+  healthy: recordOf([], 0),
+  recovered: recordOf([crash, "503"], 1),
+  crashed: recordOf(["503", crash], 0),
+  requeued: recordOf([], 2),
+  requeued7: recordOf([], 7),
+  requeued8: recordOf([], 8),
+  unknown: undefined, // no cluster has returned the job
+};
 
-// Returns what the watchdogs are told. Each job has its own worker, because a crash concerns the whole process.
-function report(guess, ...others) {
-  const running = guess.ended ? others : [guess, ...others];
-  for (const held of running) shared.workers.add({engine: {pools: [{held: new Map([["token", held]])}]}});
-  let told = "ordinary crash";
-  const tell = ({last}) => {
-    if (last.lastAttempts?.length > 0) told = `look up ${last.lastAttempts}`;
-    else if (last.ifAllHealthy) told = "guess if all are healthy";
-    else if (last.job) told = `${last.job}: ${last.reason.split("\n")[0]}`;
-  };
-  Engine.prototype.blame.call({keeper: {tell}}, guess, new Error("boom"));
-  shared.workers.clear();
-  return told;
+// Each row has the guess, the other jobs, and the decision. A job is "ATTEMPT/LIMIT", then its history unless that is
+// healthy. The guess can also be "ended" or "interrupted". The decisions are:
+// - guess: only the guess fails, with its exception.
+// - guess crashes: only the guess fails, and the failure counts as a crash.
+// - all: all jobs fail as in an ordinary crash.
+// - none: all jobs are requeued.
+const table = {
+  "a first attempt gets its exception, unless the cluster needs that attempt to find a poison job": [
+    ["1/1", ["1/3"], "guess"],
+    ["1/2", ["1/3"], "guess"],
+    ["1/3", ["1/3"], "all"],
+    ["1/3", [], "all"],
+    ["1/4", ["1/3 crashed"], "guess"],
+    ["1/20", ["3/3"], "guess"],
+  ],
+  "a later attempt gets its exception if an ordinary crash would discard a job": [
+    ["2/20", ["2/3"], "all"],
+    ["2/20", ["3/3"], "guess"],
+    ["2/3", ["1/1"], "guess"],
+    ["2/3", ["2/2"], "guess"],
+    ["3/3", ["1/20"], "guess"],
+  ],
+  "healthy jobs with more than two retries spend no attempt": [
+    ["2/20", ["1/4"], "guess"],
+    ["2/20", ["3/20 recovered"], "guess"],
+    ["2/20", ["2/20 crashed"], "all"],
+    ["2/20 crashed", ["1/20"], "all"],
+    ["2/20", ["1/20 requeued"], "all"],
+    ["2/20", ["1/20 unknown"], "all"],
+  ],
+  "beside a possible suspect's last attempt, the guess records the two crashes that separate the jobs": [
+    ["1/3", ["3/3"], "guess crashes"],
+    ["2/3", ["3/3"], "guess crashes"],
+    ["18/20", ["3/3"], "guess crashes"],
+    ["17/20", ["3/3"], "guess"],
+  ],
+  "a finished job's exception counts against the running jobs, unless that would discard a healthy one": [
+    ["1/20 ended", [], "guess"],
+    ["1/20 ended", ["1/20"], "guess"],
+    ["1/20 ended", ["1/20 requeued"], "all"],
+    ["1/20 ended", ["1/20", "1/3"], "all"],
+    ["1/20 ended", ["1/3 crashed", "1/1 crashed"], "guess"],
+    ["1/20 ended", ["1/20", "3/3"], "none"],
+    ["1/20 ended", ["1/3", "3/3 crashed", "3/3 requeued7"], "none"],
+    ["1/20 ended", ["1/20", "3/3 requeued8"], "all"],
+    ["1/20 ended", ["1/20", "3/3 crashed"], "all"],
+    ["1/20 ended", ["3/3 unknown"], "all"],
+  ],
+  "a stopped job's exception costs only a last attempt": [
+    ["2/3 interrupted", ["1/3"], "none"],
+    ["2/3 interrupted ended", ["1/3"], "none"], // its release may be unsent
+    ["3/3 interrupted", ["1/3"], "guess"],
+  ],
+};
+
+function jobOf(text, id) {
+  const [attempt, limit, ...words] = text.split(/[/ ]/);
+  const history = histories[words.find((word) => word in histories) || "healthy"];
+  return {id, attempt: Number(attempt), limit: Number(limit), history, ended: words.includes("ended"), isInterrupted: words.includes("interrupted")};
 }
 
-test("a first attempt gets its exception, unless the cluster needs that attempt to find a poison job", () => {
-  for (const limit of [1, 2, 4, 20]) assert.equal(report(job(1, limit), job(1, 3)), "guess: Error: boom");
-  assert.equal(report(job(1, 3), job(1, 3)), "ordinary crash");
-});
+async function reportOf(guess, jobs) {
+  const claimedOf = ({id, attempt, limit}) => ({id, attempt, max_attempts: limit});
+  const last = crashReport({...guess, claimed: claimedOf(guess)}, jobs.map(claimedOf), "boom");
+  const watched = new WatchedSession({call: async (method, path) => jobs.find(({id}) => path.endsWith(`/${id}`)).history});
+  const checkHealth = (ids, requeues) => Promise.all(ids.map((id) => watched.seemsHealthy(id, last.reason, requeues).catch(() => false)));
+  if ((await checkHealth(last.lastAttempts || [], 8)).includes(true)) return {...last, job: "none"};
+  return last.ifAllHealthy && !(await checkHealth(last.held, 2)).includes(false) ? last.ifAllHealthy : last;
+}
 
-test("a later attempt gets its exception only if an ordinary crash would discard a job", () => {
-  assert.equal(report(job(2, 20), job(2, 3)), "ordinary crash");
-  assert.equal(report(job(2, 20), job(3, 3)), "guess: Error: boom");
-  assert.equal(report(job(2, 3), job(1, 1)), "guess: Error: boom");
-  assert.equal(report(job(3, 3), job(1, 20)), "guess: Error: boom");
-});
-
-test("healthy jobs with more than two retries spend no attempt", () => {
-  assert.equal(report(job(2, 20), job(1, 4)), "guess if all are healthy");
-  assert.equal(report(job(1, 20, ended), job(1, 20)), "guess if all are healthy");
-  assert.equal(report(job(1, 20, ended), job(1, 20), job(1, 3)), "ordinary crash");
-});
+for (const [name, rows] of Object.entries(table)) {
+  test(name, async () => {
+    for (const [text, others, decision] of rows) {
+      const guess = jobOf(text, "guess");
+      const jobs = [...(guess.ended ? [] : [guess]), ...others.map((other, at) => jobOf(other, `other${at}`))];
+      const {job, reason, held} = await reportOf(guess, jobs);
+      const wanted = {guess: ["guess", "boom"], "guess crashes": ["guess", crash], all: [jobs.map(({id}) => id), crash], none: ["none"]}[decision];
+      assert.deepEqual(job === "none" ? [job] : [job || held, reason], wanted, `${text} beside ${others}`);
+    }
+  });
+}
 
 test("an ordinary report releases the jobs that the process never received", async () => {
   const paths = [];
@@ -49,31 +109,6 @@ test("an ordinary report releases the jobs that the process never received", asy
   watched.session = {id: "s"};
   await watched.reportCrash({reason: "crash", held: ["a"]});
   assert.deepEqual(paths.slice(1, 3), ["/v1/jobs/a/fail", "/v1/jobs/b/release"]);
-});
-
-test("beside a possible suspect's last attempt, the guess records the two crashes that separate the jobs", () => {
-  for (const guess of [job(1, 3), job(2, 3), job(18, 20)]) assert.equal(report(guess, job(3, 3)), "guess: the worker's process ended");
-});
-
-test("a finished job's exception counts against the running jobs, unless that would discard a healthy one", () => {
-  assert.equal(report(job(1, 20, ended), job(1, 20), job(3, 3)), "look up 3 of 3");
-  assert.equal(report(job(1, 20, ended), job(1, 20), job(1, 1)), "guess: Error: boom");
-});
-
-test("a job seems healthy unless it follows a crash or keeps being requeued", async () => {
-  const seemsHealthy = (reasons, events) => {
-    const record = {errors: reasons.map((reason) => ({reason})), history: events.map((event) => ({event}))};
-    return new WatchedSession({call: async () => record}).seemsHealthy("a", "crash", 2);
-  };
-  assert.equal(await seemsHealthy(["crash", "503"], ["failed", "claimed", "released", "claimed"]), true);
-  assert.equal(await seemsHealthy(["503", "crash"], ["failed", "claimed"]), false);
-  assert.equal(await seemsHealthy(["503"], ["failed", "claimed", "released", "claimed", "released", "claimed"]), false);
-});
-
-test("a stopped job's exception costs only a last attempt", () => {
-  assert.equal(report(job(2, 3, {isInterrupted: true}), job(1, 3)), "none: Error: boom");
-  assert.equal(report(job(2, 3, {isInterrupted: true, ended: true}), job(1, 3)), "none: Error: boom"); // its release may be unsent
-  assert.equal(report(job(3, 3, {isInterrupted: true}), job(1, 3)), "guess: Error: boom");
 });
 
 test("an exit call in the application's crash listener is only a guess, unlike one in the handler", () => {
