@@ -8,6 +8,7 @@ import {Worker} from "kathikon/worker";
 import {clientOf, fakeNode} from "./fake_node.mjs";
 import {laterBody} from "../lib/producer/job.js";
 import {Lease} from "../lib/handler/attempt.js";
+import {callHandler} from "../lib/worker/slots.js";
 
 // Returns a running job whose node responds with `respond(request)`, and that node's requests.
 async function attemptOf(t, respond) {
@@ -26,10 +27,10 @@ test("options for groups and expiry become the API's fields", () => {
   for (const [given, why] of invalid) assert.throws(() => defineJob("w", given), why);
 });
 
-test("a 404 from a proxy fails a step, but does not end the lease", async (t) => {
-  const {job} = await attemptOf(t, () => [404, {detail: "no such route"}]);
-  await assert.rejects(job.step("charge", assert.fail), {name: "NotFound"});
-  assert.ok(!job.signal.aborted);
+test("a 404 from a proxy is retried, and does not end the lease", async (t) => {
+  let count = 0;
+  const {job} = await attemptOf(t, () => (++count % 2 ? [404, {type: "about:blank", detail: "no job has that id"}] : [200, {}]));
+  assert.deepEqual([await job.step("charge", () => 1), count, job.signal.aborted], [1, 4, false]);
 });
 
 test("concurrent steps keep each other's results, and every save has a new number", async (t) => {
@@ -56,7 +57,7 @@ test("a checkpoint must be JSON of limited size, and an object if it holds steps
 });
 
 test("a lost lease stops the handler", async (t) => {
-  for (const problem of [[409, {type: "urn:kathikon:fenced"}], [404, {detail: "no job has that id"}]]) {
+  for (const problem of [[409, {type: "urn:kathikon:fenced"}], [404, {type: "urn:kathikon:not_found"}]]) {
     const {job} = await attemptOf(t, ({method}) => (method === "PUT" ? problem : [200, {}]));
     for (const does of [() => 1, assert.fail]) await assert.rejects(job.step("charge", does), (error) => error === job.signal.reason && error.message === "lost");
   }
@@ -82,7 +83,7 @@ test("a hook's next call gets the arguments with the hook's changes, but without
     calls.push(structuredClone(given));
     given.count = given.rows.push(given.ids.shift());
   };
-  await new Worker({around})._attempt({handler}, args, job);
+  await callHandler(new Worker({around}), {handler}, args, job);
   assert.deepEqual(calls, [..."ab"].map((tenant) => ({ids: [1, 2], rows: [], tenant})));
 });
 
@@ -131,7 +132,7 @@ test("a stop decides the outcome only if it has reached the handler before the h
   const verbOf = async (handler, hooks) => {
     const {lease, job} = await attemptOf(t);
     const stop = () => void lease.stop("shutdown");
-    return (await new Worker(hooks && hooks(stop))._attempt({handler: () => handler(job, stop)}, {}, job)).outcome[0];
+    return (await callHandler(new Worker(hooks && hooks(stop)), {handler: () => handler(job, stop)}, {}, job)).outcome[0];
   };
   assert.equal(await verbOf((job, stop) => stop() || job.stopping), "complete");
   assert.equal(await verbOf((job, stop) => job.signal && stop()), "release");
@@ -139,31 +140,16 @@ test("a stop decides the outcome only if it has reached the handler before the h
   assert.equal(await verbOf((job) => job.signal.aborted, (stop) => ({transaction: (job, next) => next().then(stop)})), "complete");
 });
 
-test("a step that ignores the signal is saved, even if its own timer causes the stop", async (t) => {
+test("a step that ignores the signal is saved, even if its own code causes the stop", async (t) => {
   const {lease, job} = await attemptOf(t);
   job.signal.throwIfAborted();
-  await job.step("charge", () => lease.stop("uncaught exception") && "paid");
+  await job.step("charge", () => lease.stop("cancelled") && "paid");
   assert.deepEqual(await job.loadCheckpoint(), {charge: "paid"});
-});
-
-test("a stray exception fails a handler that sees its stop, but not one that used its signal only earlier", async (t) => {
-  const verbOf = async (handler) => {
-    const {lease, job} = await attemptOf(t);
-    const stray = () => void Object.assign(lease, {uncaught: new Error("stray")}).stop("uncaught exception");
-    return (await new Worker()._attempt({handler: () => handler(job.signal, stray)}, {}, job)).outcome[0];
-  };
-  const swallows = (signal, stray) => Promise.allSettled([setImmediate(null, {signal}), stray()]).then(() => "half");
-  assert.equal(await verbOf((signal, stray) => signal.aborted || setImmediate(null, {signal}).then(stray)), "complete");
-  assert.equal(await verbOf((signal, stray) => stray() || signal.aborted), "fail");
-  assert.equal(await verbOf(swallows), "fail");
-  if (!AbortSignal.any) return; // Node.js 18
-  assert.equal(await verbOf((signal, stray) => swallows(AbortSignal.any([signal]), stray)), "fail");
-  assert.equal(await verbOf((signal, stray) => [AbortSignal.any([signal]), stray()][0].aborted), "fail");
 });
 
 test("a hook that omits return neither repeats a successful job nor hides a failure", async (t) => {
   for (const name of ["around", "transaction"]) {
-    const run = async (hook, handler) => (await new Worker({[name]: hook})._attempt({handler}, {}, (await attemptOf(t)).job)).outcome;
+    const run = async (hook, handler) => (await callHandler(new Worker({[name]: hook}), {handler}, {}, (await attemptOf(t)).job)).outcome;
     assert.deepEqual(await run((job, next) => void next(), () => setImmediate(7)), ["complete", {result: 7}]);
     assert.match((await run((job, next) => void next(), () => setImmediate().then(() => assert.fail("declined"))))[1].reason, /declined/);
     let calls = 0, late;
@@ -178,7 +164,7 @@ test("a save in a transaction follows the commit, and a snooze that would lose i
     const {lease, job, requests} = await attemptOf(t);
     lease.pool.stopping = stopping;
     const handler = () => job.saveCheckpoint(1, options).then(() => error && Promise.reject(error));
-    const end = await new Worker({transaction: (attempt, next) => next()})._attempt({handler}, {}, job);
+    const end = await callHandler(new Worker({transaction: (attempt, next) => next()}), {handler}, {}, job);
     const [verb, {reason, permanent}] = {...end, ...lease.judge(end)}.outcome;
     return [permanent ? /external/.exec(reason)[0] : verb, requests.length];
   };

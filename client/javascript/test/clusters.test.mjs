@@ -45,12 +45,12 @@ async function claimsOf(t, clusters, isForbidden) {
   const claims = [];
   const [client, second] = await Promise.all(clusters.map(async (digit) => clientOf(t, [await fakeNode(t, ({body: {queues}}) => {
     if (!queues) return [200, {number: 1, jobs: []}, {"Kathikon-Cluster": digit.repeat(16)}];
-    if (isForbidden && queues.length > 1) return [403, {detail: "user 'billing' may not claim from queue 'a'"}];
+    if (isForbidden && queues.length > 1) return [403, {queue: "a"}];
     claims.push(queues.join());
     return never;
   })])));
   const worker = new Worker({client, queues: ["a", "b"], log: () => undefined}).handle(defineJob("w", {queue: "b", client: second}), String).start();
-  await until(() => worker.engine.pools.every(({session, queues}) => session && (queues.length === 0 || claims.includes(queues.join())))).finally(() => worker.end());
+  await until(() => worker.engine.pools.every(({session, claimer: {queues}}) => session && (queues.length === 0 || claims.includes(queues.join())))).finally(() => worker.end());
   return [...new Set(claims)].sort().join();
 }
 

@@ -82,31 +82,35 @@ function jobOf(text, id) {
   return {id, attempt: Number(attempt), limit: Number(limit), history, ended: words.includes("ended"), isInterrupted: words.includes("interrupted")};
 }
 
-async function reportOf(guess, jobs) {
-  const claimedOf = ({id, attempt, limit}) => ({id, attempt, max_attempts: limit});
-  const last = crashReport({...guess, claimed: claimedOf(guess)}, jobs.map(claimedOf), "boom");
-  const watched = new WatchedSession({call: async (method, path) => jobs.find(({id}) => path.endsWith(`/${id}`)).history});
-  const checkHealth = (ids, requeues) => Promise.all(ids.map((id) => watched.seemsHealthy(id, last.reason, requeues).catch(() => false)));
-  if ((await checkHealth(last.lastAttempts || [], 8)).includes(true)) return {...last, job: "none"};
-  return last.ifAllHealthy && !(await checkHealth(last.held, 2)).includes(false) ? last.ifAllHealthy : last;
+// Decides as the watchdog does, which fetches only the histories that the rule needs.
+function reportOf(guess, jobs) {
+  const compact = ({id, attempt, limit}) => [id, attempt, limit];
+  const given = {...guess, guess: compact(guess), jobs: jobs.map(compact), reason: "boom"};
+  const {needs = []} = crashReport(given);
+  return crashReport(given, Object.fromEntries(needs.map((id) => [id, jobs.find((job) => job.id === id).history])));
 }
 
 for (const [name, rows] of Object.entries(table)) {
-  test(name, async () => {
+  test(name, () => {
     for (const [text, others, decision] of rows) {
       const guess = jobOf(text, "guess");
       const jobs = [...(guess.ended ? [] : [guess]), ...others.map((other, at) => jobOf(other, `other${at}`))];
-      const {job, reason, held} = await reportOf(guess, jobs);
+      const {job, reason, held} = reportOf(guess, jobs);
       const wanted = {guess: ["guess", "boom"], "guess crashes": ["guess", crash], all: [jobs.map(({id}) => id), crash], none: ["none"]}[decision];
       assert.deepEqual(job === "none" ? [job] : [job || held, reason], wanted, `${text} beside ${others}`);
     }
   });
 }
 
+test("a certain guess fails alone, and a crash without a guess fails all jobs", () => {
+  assert.deepEqual(reportOf({...jobOf("1/3", "guess"), isCertain: true}, []), {job: "guess", reason: "boom"});
+  assert.deepEqual(crashReport({}), {reason: crash});
+});
+
 test("an ordinary report releases the jobs that the process never received", async () => {
   const paths = [];
   const watched = new WatchedSession({call: async (method, path) => paths.push(path) && {jobs: [{id: "a"}, {id: "b"}]}});
-  watched.session = {id: "s"};
+  watched.session = "s";
   await watched.reportCrash({reason: "crash", held: ["a"]});
   assert.deepEqual(paths.slice(1, 3), ["/v1/jobs/a/fail", "/v1/jobs/b/release"]);
 });

@@ -19,8 +19,8 @@ test("a stray exception or a handled rejection repeats no job that succeeds", ()
   for (const event of ["uncaughtException", "unhandledRejection"]) assert.equal(run("rejection", "watches", event), "completed\n");
 });
 
-test("an exception fails the attempt whose handler sees the stop", () => {
-  assert.equal(run("exception", "watches", "uncaughtException"), "uncaught exception\ndiscarded Error: no such file\n");
+test("a stray exception repeats no job that has used its signal for a fetch", () => {
+  assert.equal(run("exception", "watches", "uncaughtException"), "completed\n");
 });
 
 test("without a listener, a rejection fails the attempt", () => {

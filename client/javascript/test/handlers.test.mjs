@@ -1,6 +1,7 @@
 // Tests several registrations of one task, against a real node.
 import assert from "node:assert/strict";
 import {after, before, test} from "node:test";
+import {setImmediate} from "node:timers/promises";
 import {runInNewContext} from "node:vm";
 import {defineJob} from "kathikon";
 import {node} from "kathikon/testing";
@@ -34,12 +35,23 @@ test("start() throws for two wrapped handlers, but not for a module that is impo
   assert.equal(await resultOf(email), 7);
 });
 
+test("closures from one call are different handlers, unless they come from two copies of a module", async () => {
+  const workers = [1, 2, 3].map(() => new Worker());
+  for (const value of [1, 2]) workers[0].handle(email, () => value);
+  const register = (worker, handler) => worker.handle(email, handler);
+  register(workers[1], returning(1));
+  register(workers[1], returning(2));
+  for (const filename of ["/app/send.js", "/copy/send.js"]) runInNewContext("register(workers[2], () => 7)", {register, workers}, {filename});
+  assert.deepEqual(workers.map(({handlers}) => handlers.conflict), ["send", "send", null]);
+});
+
 test("a module that is imported twice serves both of its queues with their options, and can be reloaded", async (t) => {
   const worker = new Worker({log: () => undefined});
   t.after(() => worker.end());
   for (let imports = 0; imports < 2; imports++) {
     const send = (args, job) => job.queue;
     worker.handle(email, send, {timeLimitMs: hangMs}).handle(sms, send);
+    await setImmediate();
   }
   assert.deepEqual(["email", "sms"].map((queue) => worker.handlers.find("send", queue).timeLimitMs), [hangMs, Infinity]);
   worker.start();

@@ -1,4 +1,5 @@
 // Tests how a worker's pool handles unexpected responses, without a cluster.
+/* global globalThis */
 import assert from "node:assert/strict";
 import {test} from "node:test";
 import {setImmediate} from "node:timers/promises";
@@ -14,11 +15,9 @@ const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore,
 async function claims(...answers) {
   const concurrency = typeof answers[0] === "number" ? answers.shift() : 2;
   const sent = [];
-  const call = async (method, path, body, {inspect} = {}) => {
+  const call = async (method, path, body, {inspect, query} = {}) => {
     if (method === "PUT") return {number: 1};
-    if (path.endsWith("/heartbeat")) return {jobs: [{id: "a", token: "1"}, {id: "b", token: "2"}]};
-    sent.push([path, body]);
-    if (path === "/v1/jobs/release") inspect({jobs: [{}, {}]});
+    sent.push([path, body, query]);
     if (path !== "/v1/jobs/claim") return {};
     const answer = answers.shift();
     if (answers.length === 0) pool.over = true;
@@ -29,7 +28,7 @@ async function claims(...answers) {
   const client = {transport: {call, settings: {nodes: [{}]}}};
   const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
   const pool = poolOf({client, name: "", concurrency, does});
-  await pool.run();
+  await pool.claimer.run();
   return sent;
 }
 
@@ -41,11 +40,9 @@ test("a claim keeps its number and its count until it is answered", async () => 
   assert.equal(asked[2][0], 2);
 });
 
-test("jobs that cannot be read go back, and come one by one", async () => {
-  const sent = await claims(new SyntaxError("Unexpected token"), new SyntaxError("Unexpected token"), {jobs: []});
-  const paths = sent.map(([path, {count}]) => (count ? `${path} ${count}` : path));
-  assert.deepEqual(paths.slice(0, 3), ["/v1/jobs/claim 2", "/v1/jobs/release", "/v1/jobs/claim 1"]);
-  assert.deepEqual(sent[3], ["/v1/jobs/a/snooze", {token: "1", delay_ms: 10007}]);
+test("an undecodable claim is repeated with text payloads, and closed if that fails too", async () => {
+  const sent = await claims(1, new SyntaxError("Unexpected token"), new SyntaxError("Unexpected token"), {jobs: []});
+  assert.deepEqual(sent.map(([, {number}, {payloads}]) => [number, payloads]), [[1, undefined], [1, "text"], [2, undefined]]);
 });
 
 test("a refusal at the start ends it at once", async () => {
@@ -81,7 +78,7 @@ test("a stopped handler's job is released only after its pending save", async ()
   const client = {transport: {call, settings: {nodes: []}}};
   const pool = poolOf({client, concurrency: 1, does: () => ({run, timeLimitMs: Infinity})});
   pool.reporter.report = async (id, token, [verb]) => events.push(verb);
-  await pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
+  await pool.slots.run(pool.hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
   assert.deepEqual(events, ["PUT", "release"]);
 });
 
@@ -92,15 +89,15 @@ async function overdue() {
   const run = () => new Promise((resolve) => (end = () => resolve({outcome: ["complete", {}]})));
   const pool = poolOf({client: {transport: {settings: {nodes: []}}}, concurrency: 1, does: () => ({run, timeLimitMs: 1})});
   pool.reporter.report = async (id, token, [, {reason}]) => reasons.push(reason);
-  const done = pool._job(pool._hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
-  await pool.until(() => pool.busy === 0);
+  const done = pool.slots.run(pool.hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
+  await pool.until(() => pool.slots.free === 1);
   await setImmediate();
-  assert.deepEqual([reasons, pool.held.size], [[], 1]);
+  assert.deepEqual([reasons, pool.leases.held.size], [[], 1]);
   return {pool, reasons, done, end};
 }
 
 test("after a time limit, the slot is free, and the attempt fails when the handler or the grace period ends", async () => {
-  for (const close of [({end}) => end(), ({pool}) => pool.end()]) {
+  for (const close of [({end}) => end(), ({pool}) => pool.end(0, () => false)]) {
     const run = await overdue();
     await Promise.all([close(run), run.done]);
     assert.deepEqual(run.reasons, ["time limit"]);
@@ -113,7 +110,7 @@ test("the worker logs a time limit that the watchdog has enforced", () => {
   const pool = poolOf({client: {transport}, concurrency: 1, log: (text) => lines.push(text)});
   const watched = new WatchedSession(transport, (fields) => pool.onWatchdogMessage(fields), () => time);
   let time = stoppingMs;
-  Object.assign(watched, {beatAt: Infinity, controlPollAt: Infinity}).receive({limit: {id: "a", token: "1", at: 0}});
+  Object.assign(watched, {beatAt: Infinity}).receive({limit: {id: "a", token: "1", at: 0}});
   watched.tick();
   assert.deepEqual(lines, []);
   time += 1000;
@@ -130,10 +127,28 @@ for (const isRenewed of [true, false]) {
       pool.onWatchdogMessage({echo});
     });
     const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
-    const pool = Object.assign(poolOf({client: {transport: {settings: {nodes: []}}}, concurrency: 2, tell, does}), {session: {id: "s"}});
+    const pool = Object.assign(poolOf({client: {transport: {settings: {nodes: []}}}, concurrency: 2, tell, does}), {session: "s"});
     pool.reporter.report = async (id, token, [verb]) => verbs.push(verb);
-    const [running, unstarted] = ["1", "2"].map((token) => pool._hold({id: token, token, worker: "w", lease_ms: leaseMs}, now() - 2 * leaseMs));
-    await Promise.all([pool.expiry._check(), pool._job(unstarted)]);
-    assert.deepEqual([running.signal.aborted, verbs, pool.busy], [!isRenewed, [isRenewed ? "complete" : "release"], 0]);
+    const [running, unstarted] = ["1", "2"].map((token) => pool.hold({id: token, token, worker: "w", lease_ms: leaseMs}, now() - 2 * leaseMs));
+    await Promise.all([pool._check(), pool.slots.run(unstarted)]);
+    assert.deepEqual([running.signal.aborted, verbs, pool.slots.free], [!isRenewed, [isRenewed ? "complete" : "release"], 2]);
   });
 }
+
+test("a stray exception fails a handler after 10 seconds, and aborts its signal only then", async (t) => {
+  const timers = t.mock.method(globalThis, "setTimeout");
+  for (const finishes of [true, false]) {
+    let end;
+    const run = (args, {signal}) => new Promise((resolve) => signal.addEventListener("abort", (end = () => resolve({outcome: ["complete", {}]}))));
+    const pool = poolOf({client: {transport: {}}, concurrency: 1, does: () => ({run, timeLimitMs: Infinity})});
+    const report = t.mock.method(pool.reporter, "report", async () => ({}));
+    const held = pool.hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now());
+    const done = pool.slots.run(held);
+    held.onUncaught(new Error("stray"));
+    const [expire, ms, ...given] = timers.mock.calls.at(-1).arguments;
+    assert.deepEqual([ms, held.signal.aborted], [10000, false]);
+    await Promise.all([finishes ? end() : expire(...given), done]);
+    const [verb, {reason}] = report.mock.calls[0].arguments[2];
+    assert.deepEqual([verb, reason?.split("\n")[0], held.signal.reason?.message], finishes ? ["complete", undefined, undefined] : ["fail", "Error: stray", "uncaught exception"]);
+  }
+});

@@ -44,8 +44,8 @@ const idsWith = ({outcomes}, wanted) => outcomes.filter(([, verb]) => verb === w
 async function beginStuck(t) {
   const run = await begin(t, {concurrency: 2, prefetch: 20}, (job, {started, gate}) => (started.length > 200 ? gate : undefined));
   const [pool] = run.worker.engine.pools;
-  await until(() => run.started.length === 202 && pool.prefetch.leases.length >= 10 && pool.claims.open.length === 0);
-  return Object.assign(run, {unstarted: pool.prefetch.leases.map(({id}) => id)});
+  await until(() => run.started.length === 202 && pool.claimer.prefetch.leases.length >= 10 && pool.claimer.claims.open.length === 0);
+  return Object.assign(run, {unstarted: pool.claimer.prefetch.leases.map(({id}) => id)});
 }
 
 test("completions share a request, and a rejected row goes through the single route", async (t) => {
@@ -78,8 +78,8 @@ test("a shutdown fetches and releases the jobs of a prefetching claim that it in
   await until(() => sent === 1);
   const {claimed, worker} = run;
   const [pool] = worker.engine.pools;
-  pool.stopClaiming();
-  await until(() => run.claimed > claimed && pool.held.size === 0 && pool.claims.open.length === 0);
+  pool.claimer.stop();
+  await until(() => run.claimed > claimed && pool.leases.held.size === 0 && pool.claimer.claims.open.length === 0);
   const fetched = Array.from({length: run.claimed - claimed}, (nothing, i) => String(claimed + i + 1));
   assert.deepEqual([idsWith(run, "release").filter((id) => id > claimed), run.claims.at(-1).number, sent], [fetched, 9, 2]);
 });
@@ -100,8 +100,8 @@ test("a prefetched job that was cancelled or lost does not start", async (t) => 
   const run = await beginStuck(t);
   const [pool] = run.worker.engine.pools;
   const [cancelled, lost, next] = run.unstarted;
-  const listed = [...pool.held.keys()].filter((token) => token !== lost).map((token) => ({token, cancel_requested: token === cancelled}));
-  pool.onWatchdogMessage({id: pool.session.id, jobs: listed, sent: Number.MAX_SAFE_INTEGER});
+  const listed = [...pool.leases.held.keys()].filter((token) => token !== lost).map((token) => ({token, cancel_requested: token === cancelled}));
+  pool.onWatchdogMessage({id: pool.session, jobs: listed, sent: Number.MAX_SAFE_INTEGER});
   run.go();
   await until(() => run.started.includes(next) && idsWith(run, "fail").length > 0);
   assert.ok(!run.started.includes(cancelled) && !run.started.includes(lost));
@@ -121,7 +121,7 @@ test("ample prefetching sends one claim at a time", () => {
 });
 
 test("only delivered extra jobs make prefetching ample", () => {
-  const prefetch = new Prefetch({limit: 10, concurrency: 4});
+  const prefetch = new Prefetch(10, 4);
   prefetch.noteHandler(0);
   const seen = [0, 0, 0, 1, 0, 1, 0].map((extra) => {
     prefetch.noteClaim({count: 1, prefetch: extra}, 1 + extra, 1);
@@ -132,7 +132,7 @@ test("only delivered extra jobs make prefetching ample", () => {
 
 test("the buffer is bounded by the handlers' time and by bytes, and shrinks after a short claim", () => {
   const targetAfter = (handlerMs, jobBytes, missing = 0) => {
-    const prefetch = new Prefetch({limit: 500, concurrency: 10});
+    const prefetch = new Prefetch(500, 10);
     prefetch.noteHandler(handlerMs);
     for (let i = 20; i >= 0; i--) {
       const jobs = 10 + prefetch.wanted - (i === 0 ? missing : 0);

@@ -22,6 +22,7 @@ async function main() {
   const job = await client.enqueue("import", {}, {queue, maxAttempts: 1});
   const worker = new Worker({client, queues: [queue], log: () => undefined}).handle("import", async (args, attempt) => {
     if (fault === "late") return void once(worker, "completed").then(() => setImmediate(fail));
+    if (style === "watches") await (await fetch(`${process.env.KATHIKON_URL}/healthz`, {signal: attempt.signal})).text();
     for (let iteration = 0; iteration < 5; iteration++) {
       if (iteration < 2) setImmediate(fail);
       await nextIteration();

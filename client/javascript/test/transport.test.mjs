@@ -16,7 +16,7 @@ import {Worker as Thread} from "node:worker_threads";
 import {Client, Invalid, OutcomeUnknown, Unavailable} from "kathikon";
 import {checkingClientOf, clientOf, factor, fakeNode, hangMs, listen, until} from "./fake_node.mjs";
 import {NotHttp, ResponseParser} from "../lib/transport/http1.js";
-import {Keeper} from "../lib/watchdog/supervisor.js";
+import {Supervisor} from "../lib/watchdog/supervisor.js";
 import {watchdogProgram} from "../lib/watchdog/program.js";
 
 const [ours, theirs] = ["00000000000000aa", "00000000000000bb"];
@@ -24,7 +24,7 @@ const [ours, theirs] = ["00000000000000aa", "00000000000000bb"];
 // Starts a watchdog that sends heartbeats for the client, and returns the messages that it sends to the worker. With
 // `resolver`, the source text of a function, the watchdog runs in a thread that calls this function instead of DNS.
 function watchdogOf(t, client, resolver) {
-  class WithResolver extends Keeper {
+  class WithResolver extends Supervisor {
     _startProcess() {
       const thread = new Thread(`require("node:dns").lookup = ${resolver};${watchdogProgram}`, {eval: true});
       this.send = (fields) => thread.postMessage(fields);
@@ -32,9 +32,9 @@ function watchdogOf(t, client, resolver) {
     }
   }
   const messages = [];
-  const watchdogState = () => [{session: {id: "s", number: 1, who: {}}, everyMs: 100}];
-  const keeper = new (resolver ? WithResolver : Keeper)([{client, watchdogState, onWatchdogMessage: (fields) => messages.push(fields)}], () => undefined);
-  t.after(() => keeper.end());
+  const watchdogState = () => [{session: "s", everyMs: 100}];
+  const supervisor = new (resolver ? WithResolver : Supervisor)([{client, watchdogState, onWatchdogMessage: (fields) => messages.push(fields)}], () => undefined);
+  t.after(() => supervisor.end());
   return messages;
 }
 
@@ -131,16 +131,16 @@ test("the watchdog closes a session that it had not yet heard of when the worker
   const script = `
     import {writeSync} from "node:fs";
     import {Client} from "kathikon";
-    import {Keeper} from "../lib/watchdog/supervisor.js";
-    const {_listen: listen} = Keeper.prototype;
+    import {Supervisor} from "../lib/watchdog/supervisor.js";
+    const {_listen: listen} = Supervisor.prototype;
     let watchdog;
-    Keeper.prototype._listen = function (child) { listen.call(this, (watchdog = child)); };
-    const keeper = new Keeper([{client: new Client({url: "${node.url}"}), watchdogState: () => [], onWatchdogMessage() {}}], () => {});
-    await keeper.ready;
+    Supervisor.prototype._listen = function (child) { listen.call(this, (watchdog = child)); };
+    const supervisor = new Supervisor([{client: new Client({url: "${node.url}"}), watchdogState: () => [], onWatchdogMessage() {}}], () => {});
+    await supervisor.ready;
     writeSync(1, String(watchdog.pid));
     watchdog.kill("SIGSTOP");
     await new Promise((resolve) => setTimeout(resolve, 300)); // the watchdog's timer becomes due
-    watchdog.send({pool: 0, session: {id: "s", number: 1, who: {}}}, () => process.kill(process.pid, "SIGKILL"));`;
+    watchdog.send({pool: 0, session: "s"}, () => process.kill(process.pid, "SIGKILL"));`;
   const options = {cwd: new URL(".", import.meta.url), stdio: ["ignore", "pipe", "ignore"], timeout: hangMs};
   const pid = Number(spawnSync(process.execPath, ["--input-type=module", "-e", script], options).stdout);
   assert.ok(pid > 0);

@@ -37,7 +37,7 @@ CONSTANTS = ("CLAIM_WAIT_MS", "POLL_SILENCE_MS", "HEARTBEAT_MS")
 PACKAGES = (
     ("ruby/lib/kathikon", 1000, "pool.rb CLAIM_WAIT", "try_timer.rb LONG_POLL_DELAY", "pool.rb HEARTBEAT_MAX"),
     ("go", 1, "pool.go claimWait", "silence.go maxPollSilence", "pool.go maxHeartbeatInterval"),
-    ("javascript/lib", 1, "worker/pool.js waitMs", "transport/silence.js quietPollMs", "worker/pool.js beatMs"),
+    ("javascript/lib", 1, "worker/claimer.js waitMs", "transport/silence.js quietPollMs", "worker/pool.js beatMs"),
     ("elixir/lib/kathikon", 1, "worker/pool.ex @wait_ms", "transport/silence.ex @poll_patience_ms", "worker/pool.ex @heartbeat_ms"),
 )
 

@@ -6,7 +6,7 @@ export const reasonBytes = 4096; // the cluster's limit on a failure reason
 const innerMax = 10; // the most causes and members of an AggregateError in one reason
 const innerBytes = 300;
 const innerFrames = 2;
-const ownFrame = /[/\\](kathikon|client[/\\]javascript)[/\\]lib[/\\]\w+\.js/;
+const ownFrame = /[/\\](kathikon|client[/\\]javascript)[/\\]lib[/\\]((base|transport|handler|producer|watchdog|worker)[/\\])?\w+\.js/;
 
 // Truncates a string to `bytes` bytes of UTF-8 at a character boundary. A lone surrogate becomes U+FFFD.
 export function cut(text, bytes) {

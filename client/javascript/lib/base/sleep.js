@@ -1,5 +1,5 @@
 // Settles like the promise, or rejects earlier when the signal is aborted.
-export function unlessAborted(promise, signal) {
+export function unlessAborted(/** @type {Promise<any>} */ promise, /** @type {AbortSignal=} */ signal) {
   if (!signal) return promise;
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);
@@ -10,8 +10,8 @@ export function unlessAborted(promise, signal) {
 }
 
 // Resolves after `ms`, or earlier with the value of the promise `sooner`. Rejects when the signal is aborted.
-export function sleep(ms, signal, sooner) {
-  let timer;
+export function sleep(/** @type {number} */ ms, /** @type {AbortSignal=} */ signal, /** @type {Promise<unknown>=} */ sooner) {
+  /** @type {NodeJS.Timeout} */ let timer;
   const slept = new Promise((resolve) => {
     timer = setTimeout(resolve, ms);
     sooner?.then(resolve);

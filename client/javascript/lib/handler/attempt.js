@@ -1,7 +1,5 @@
 // A claimed job, which the worker holds from the claim until the cluster has confirmed its outcome.
 import {AsyncLocalStorage} from "node:async_hooks";
-import {getEventListeners} from "node:events";
-import process from "node:process";
 import {now} from "../base/clock.js";
 import {cut} from "../base/reason.js";
 import {shared} from "../base/shared.js";
@@ -10,14 +8,12 @@ import {payload} from "../base/typed.js";
 import {Stopped} from "../errors.js";
 import {clusterOf} from "../transport/routing.js";
 import {Checkpoint, clusterStore, saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
-import {callHook} from "./hooks.js";
 import {isOrdinaryFailure, withoutRetry} from "./outcome.js";
 import {before, paged} from "./results.js";
+import {Transaction, snoozeLoop} from "./transactions.js";
 
 const progressMs = 500; // minimum interval between progress reports
 const progressTimeoutMs = 2000;
-const snoozeLoop = "the job snoozed in a transaction, which rolled back its checkpoint, so it would repeat its work forever; " +
-  "pass {external: true} to saveCheckpoint() to save at once, or {external: false} if the rollback undoes the work";
 const runningSteps = new AsyncLocalStorage(); // the steps that the calling code belongs to: [{lease, hasSeen}]
 
 // The getters of a handler's attempt. All attempts share them, because V8 creates a slow object for each new getter.
@@ -46,16 +42,14 @@ export const leaseOf = (attempt) => attempt[leaseKey];
 
 export class Lease {
   // `claimed` is the job in the claim's response. `pool` provides `client`, `stopping`, log(), logJob() and warn().
-  // `sent` is the time at which the claim was sent.
-  constructor(claimed, pool, sent) {
+  constructor(claimed, pool) {
     this.claimed = claimed;
     this.pool = pool;
     this.id = claimed.id;
     this.token = claimed.token;
     this.batch = claimed.batch;
     this.leaseMs = claimed.lease_ms;
-    this.since = now();
-    this.until = sent + this.leaseMs;
+    this.since = this.until = 0; // when the job arrived, and when its lease ends; see leases.js
     this.ended = false; // the attempt has ended, or will never start
     this.hasReturned = false; // the handler and its hooks have ended
     this.stopped = null; // the reason to stop the handler
@@ -64,18 +58,16 @@ export class Lease {
     this.mayCleanUp = false; // the job is cancelled, and still has its lease
     this.isSeen = false; // a stop can reach the handler, which has taken its signal or received Stopped
     this.substitute = null; // a hook's replacement for the signal
-    this.uncaught = null; // the uncaught exception for which the handler was asked to stop
-    this.onUncaught = null; // handles an uncaught exception that the program has survived; see guard.js
-    this.limit = null; // the time limit, for the watchdog
-    this.restartLimit = null; // counts the time limit from now, once a handler module has loaded
-    this.fail = null; // ends the running attempt with an error; see guard.js
-    this.failure = null; // the error that ended the attempt, possibly before the handler returned
+    /** @type {Function?} */ this.onUncaught = null; // handles an uncaught exception that the program has survived; see guard.js
+    /** @type {{id: string, token: string, at: number}?} */ this.limit = null; // the time limit, for the watchdog
+    /** @type {Function?} */ this.restartLimit = null; // counts the time limit from now, once a handler module has loaded
+    /** @type {Function?} */ this.fail = null; // ends the running attempt with an error; see guard.js
+    /** @type {unknown} */ this.failure = null; // the error that ended the attempt, possibly before the handler returned
     this.pendingProgress = null;
     this.isSendingProgress = false;
     this.controller = null;
     this.saved = null;
-    this.isInTransaction = false;
-    this.hasUnmarkedSave = false; // the latest save waits for a commit, and did not say so with the option `external`
+    this.transaction = new Transaction();
   }
 
   // The signal is created on first use, because it is expensive and most handlers ignore it.
@@ -104,12 +96,12 @@ export class Lease {
     return signal;
   }
 
-  // Watches the signal and those that AbortSignal.any() has derived from it, which only Node.js reveals, and returns them.
+  // Watches the signal and those that AbortSignal.any() has derived from it, which only Node.js reveals.
   _watchAll() {
-    if (!this.isSeen) return [];
+    if (!this.isSeen) return;
     const key = Object.getOwnPropertySymbols(this.signal).find(({description}) => description === "kDependantSignals");
     const derived = Array.from((key && this.signal[key]) || [], (reference) => reference.deref());
-    return [this.signal, ...derived].filter(Boolean).map((signal) => this.watch(signal));
+    for (const signal of [this.signal, ...derived]) this.watch(signal);
   }
 
   // Notes that a stop can reach the handler and the calling steps through `value`, and returns that value.
@@ -138,28 +130,15 @@ export class Lease {
 
   // Asks the handler to stop, and returns the error that the handler sees. The first reason wins.
   stop(reason) {
-    if (reason === "lost" || reason === "time limit") this.isAbandoned = true;
+    if (reason !== "cancelled" && reason !== "shutdown") this.isAbandoned = true;
     if (reason === "lost") this.isPresumedLost = false;
     if (this.isAbandoned) this.mayCleanUp = false;
     if (this.stopped) return this.stopped;
     this.stopped = new Stopped(reason);
     this.mayCleanUp = reason === "cancelled";
-    // The stop can begin in a step's context, but it is not that step's use of the signal.
-    if (this.controller) runningSteps.run([], () => this._abort());
+    // The signal's listeners run as part of the attempt. The stop can begin in a step, but is not that step's use of the signal.
+    if (this.controller) runningSteps.run([], () => shared.attempts.run(this, () => this.controller.abort(this.stopped)));
     return this.stopped;
-  }
-
-  _abort() {
-    // A stray exception must not repeat a job that has finished using its signal. Bun hides its own listeners.
-    const isUnheard = this.uncaught && !process.versions.bun && this._watchAll().every((signal) => getEventListeners(signal, "abort").length === 0);
-    // The signal's listeners are the handler's code, so they run as part of its attempt.
-    shared.attempts.run(this, () => this.controller.abort(this.stopped));
-    if (isUnheard) this.isSeen = false; // until the next use
-  }
-
-  // Extends the lease, given the time at which a successful heartbeat was sent.
-  renew(sent) {
-    this.until = Math.max(this.until, sent + this.leaseMs);
   }
 
   // Stops the handler, because no heartbeat has succeeded for a whole lease.
@@ -180,9 +159,9 @@ export class Lease {
   }
 
   // Returns the changes that the attempt's history makes to its end.
-  judge({outcome, error, isInterrupted}) {
+  judge(/** @type {{outcome?: any, error?: unknown, isInterrupted?: boolean}} */ {outcome, error, isInterrupted}) {
     if (!outcome) return {};
-    if (outcome[0] === "snooze" && this.hasUnmarkedSave && !this.pool.stopping) {
+    if (outcome[0] === "snooze" && this.transaction.hasUnmarkedSave && !this.pool.stopping) {
       return {outcome: ["fail", {reason: snoozeLoop, permanent: true}], error: new Error(snoozeLoop)};
     }
     if (this.saved?.hasUnsavable) return {outcome: withoutRetry(outcome)};
@@ -230,36 +209,21 @@ export class Lease {
       const value = await runningSteps.run([...(runningSteps.getStore() || []), step], async () => does());
       return {value, isCutShort: step.hasSeen && this.stopped !== earlierStop};
     };
-    return this.checkpoint.step(name, does, {awaitsCommit: this.isInTransaction && !external, isCleanup: Boolean(cleanup), watch});
+    return this.checkpoint.step(name, does, {awaitsCommit: this.transaction.isOpen && !external, isCleanup: Boolean(cleanup), watch});
   }
 
   async _save(value, options) {
     const {external} = saveOptionsOf(options);
-    await this.checkpoint.save(value, this.isInTransaction && !external);
-    this.hasUnmarkedSave = this.isInTransaction && external === undefined;
+    await this.checkpoint.save(value, this.transaction.isOpen && !external);
+    this.transaction.hasUnmarkedSave = this.transaction.isOpen && external === undefined;
     // The job keeps its lease after the time limit, so the cluster does not stop a handler that only saves.
     if (this.isOverdue) throw this.see(this.stop("time limit"));
   }
 
-  // Calls hook(next), where next() runs the handler, and saves the handler's steps once the hook has committed. A hook
-  // can call next() again after a rollback.
-  async transact(hook, handle) {
-    let hasSucceeded = false;
-    try {
-      await callHook(hook, async () => {
-        if (this.isInTransaction) this.saved?.rollBack();
-        Object.assign(this, {isInTransaction: true, hasUnmarkedSave: false});
-        hasSucceeded = false;
-        await handle();
-        hasSucceeded = true;
-      });
-      if (hasSucceeded) Object.assign(this, {isInTransaction: false, hasUnmarkedSave: false});
-    } finally {
-      // An error must not fail a job whose work is committed.
-      const warn = (error) => this.pool.warn(`job ${this.id}: its progress was committed but not saved, so a retry may repeat its work`, error, 0);
-      if (this.isInTransaction) this.saved?.rollBack();
-      else await this.saved?.commit().catch(warn);
-    }
+  // Runs the handler inside the transaction hook. A failed save must not fail a job whose work is committed.
+  transact(hook, handle) {
+    const warn = (error) => this.pool.warn(`job ${this.id}: its progress was committed but not saved, so a retry may repeat its work`, error, 0);
+    return this.transaction.run(hook, handle, {afterCommit: () => this.saved?.commit().catch(warn), afterRollback: () => this.saved?.rollBack()});
   }
 
   // Throws Stopped after a handler has returned, if a stop has reached it, because its work may be incomplete. In a
@@ -267,7 +231,7 @@ export class Lease {
   throwIfStopped() {
     if (this.isOverdue) this.stop("time limit");
     if (this.isSeen && this.stopped) throw this.stopped;
-    if (this.isInTransaction && (this.isAbandoned || this.pool.over)) throw this.stopped || this.stop("lost");
+    if (this.transaction.isOpen && (this.isAbandoned || this.pool.over)) throw this.stopped || this.stop("lost");
   }
 
   // Sends the latest progress in the background, at most twice a second.

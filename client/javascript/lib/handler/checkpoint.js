@@ -20,7 +20,7 @@ export const saveOptionsOf = (options) => checkNames(options, ["external"], "sav
 export function clusterStore(transport, lease) {
   const path = `/v1/jobs/${lease.id}/checkpoint`;
   const explain = (error) => {
-    if (error.type === "fenced" || (error instanceof NotFound && error.message.includes("no job has that id"))) throw lease.see(lease.stop("lost"));
+    if (error.type === "fenced" || error instanceof NotFound) throw lease.see(lease.stop("lost"));
     throw error;
   };
   let number = 0; // rises with each save, so that a delayed request cannot undo a later save

@@ -1,11 +1,11 @@
 // Waits for jobs and batches over a bounded number of connections. The first waits each hold a long poll. Further waits
 // take turns with short polls, so that they do not starve behind waits that never end.
+import {timerMsMax} from "../base/clock.js";
 import {Unavailable} from "../errors.js";
 
 const pollsMax = 32; // of each kind
 const longMs = 30000; // short enough for proxies
 const shortMs = 100;
-const timerMsMax = 2 ** 31 - 1;
 
 /** @typedef {(error?: unknown) => void} Waiter Receives its turn, or an error. */
 

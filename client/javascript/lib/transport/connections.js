@@ -26,10 +26,10 @@ const isFrame = (bytes) => bytes.length >= 4 && bytes.readUInt32LE(0) <= 1024;
 const wrongPort = (text) => ({error: new Invalid(text, {field: "url"}), wrongPort: true});
 
 // Returns whether the response came from a node rather than a proxy. A node responds with JSON, except for backups,
-// metrics and health checks.
-function isFromNode(target, {status, headers}) {
+// metrics and health checks. A 404 can end a lease or a session, so it must also have a node's problem type.
+function isFromNode(target, {status, headers, body}) {
   const type = String(headers.get("content-type")).split(";")[0];
-  if (status >= 300) return type === "application/problem+json";
+  if (status >= 300) return type === "application/problem+json" && (status !== 404 || /"type":\s*"urn:kathikon:/.test(body));
   return type === "application/json" || !target.startsWith("/v1") || target.startsWith("/v1/cluster/backup?");
 }
 

@@ -1,5 +1,5 @@
-// The watchdog's program; supervisor.js starts it. It renews leases even while a handler blocks the event loop, polls for
-// control requests, and reports a crash if the worker's process dies.
+// The watchdog's program; supervisor.js starts it. It renews leases even while a handler blocks the event loop, and
+// reports a crash if the worker's process dies.
 //
 // The worker runs the copy in program.js. After changing this module or one that it imports, run `make js-watchdog`.
 import fs from "node:fs";
@@ -11,6 +11,7 @@ import {now} from "../base/clock.js";
 import {ForwardedCertificates} from "../base/tls.js";
 import {seed} from "../transport/resolver.js";
 import {Transport} from "../transport/transport.js";
+import {crashReport} from "./crash_rule.js";
 import {isSuspended, killSession} from "./subprocesses.js";
 import {WatchedSession} from "./watched_session.js";
 
@@ -20,12 +21,11 @@ const blockedMs = 5000; // warn when the event loop has been blocked for this lo
 const hangsMs = 600000; // fail all jobs when it stays blocked for this long
 const tickMs = 200;
 const pingMs = 1000; // interval between pings to the worker's event loop
-const freeRequeues = 2; // after this many requeues in a row, a job may be a poison job
-const lastFreeRequeues = 8; // the same for a last attempt; a history of 16 events shows no more
+const lookupMs = 10000; // a job of an unreachable cluster delays the crash reports to other clusters by this long
 const leaders = new Set(); // handler processes, each of which leads a Unix session
 let clients = []; // for each of the worker's clients: {transport, workerCluster}
 let pools = []; // for each of the worker's pools: WatchedSession
-let last = {reason: "the worker's process ended"}; // the cause of a crash
+let crash = {}; // what the worker has said about its crash; see crash_rule.js
 let clockOffsetMs = -Infinity; // how far the worker's clock is ahead; each message gives a lower bound
 let pingAt = 0;
 let pingSentAt = 0; // when the ping that awaits a reply was sent, or 0
@@ -73,17 +73,11 @@ function watchLoop() {
   for (const watched of openSessions()) check(watched).catch((error) => watched.notify({trouble: error.message}));
 }
 
-// Returns for each job whether it seems healthy. The first cluster that has the job decides, so an unreachable one delays no other.
-function checkHealth(ids, requeues) {
-  const onePerClient = [...new Map(openSessions().map((watched) => [watched.transport, watched])).values()];
-  return Promise.all(ids.map((id) =>
-    Promise.any(onePerClient.map((watched) => watched.seemsHealthy(id, last.reason, requeues))).catch(() => false)));
-}
-
-// Returns the worker's crash report, or the replacement that the jobs' histories call for; see crash_rule.js.
-async function chooseReport() {
-  if ((await checkHealth(last.lastAttempts || [], lastFreeRequeues)).includes(true)) return {...last, job: "none"};
-  return last.ifAllHealthy && !(await checkHealth(last.held, freeRequeues)).includes(false) ? last.ifAllHealthy : last;
+// Returns the records of these jobs by id. The first cluster that has a job decides, so an unreachable one delays no other.
+async function historiesOf(ids) {
+  const transports = [...new Set(openSessions().map(({transport}) => transport))];
+  const lookUp = (id) => Promise.any(transports.map((one) => one.call("GET", `/v1/jobs/${id}`, undefined, {timeoutMs: lookupMs})));
+  return Object.fromEntries(await Promise.all(ids.map(async (id) => [id, await lookUp(id).catch(() => undefined)])));
 }
 
 // Reports the worker's crash to all of its clusters in parallel.
@@ -95,7 +89,8 @@ async function end() {
   fs.openSync(devNull, "w"); // reuses file descriptor 2
   for (const leader of leaders) killSession(leader);
   const renewals = setInterval(() => openSessions().forEach((watched) => watched.beatIfDue()), tickMs); // lookups can outlast a lease
-  const report = await chooseReport();
+  const {needs = []} = crashReport(crash);
+  const report = crashReport(crash, await historiesOf(needs));
   clearInterval(renewals);
   await Promise.allSettled(openSessions().map((watched) => watched.reportCrash(report)));
   process.exit();
@@ -120,7 +115,7 @@ port.on("message", (fields) => {
   if (pools[fields.pool]) pools[fields.pool].receive(fields);
   if (fields.group) leaders.add(fields.group);
   if (fields.noGroup) leaders.delete(fields.noGroup);
-  if (fields.last) last = fields.last;
+  if (fields.crash) crash = fields.crash;
   if (fields.heard) heard();
   if (fields.bye) process.exit();
 });

@@ -18,7 +18,7 @@ const restartMs = 500; // delay before restarting the watchdog
 
 // Starts the watchdog of the pools, and restarts it if it exits. A message to or from a pool has the pool's index in
 // `pool`. If no process can be started, the watchdog runs in a thread. `ready` rejects if that fails too.
-export class Keeper {
+export class Supervisor {
   constructor(pools, log) {
     Object.assign(this, {pools, log, over: false, inThread: false, groups: new Set()});
     this.transports = [...new Set(pools.map(({client}) => client.transport))];
@@ -37,7 +37,7 @@ export class Keeper {
   }
 
   _startThread() {
-    const thread = new Thread(watchdogProgram, {eval: true, name: "kathikon keeper", execArgv: []});
+    const thread = new Thread(watchdogProgram, {eval: true, name: "kathikon watchdog", execArgv: []});
     this.send = (fields) => thread.postMessage(fields);
     return thread;
   }

@@ -6,7 +6,7 @@ const numbersKept = 64; // the cluster remembers this many claim numbers of a se
 
 export class Claims {
   constructor() {
-    this.open = []; // oldest first: {number, count, prefetch, isExtra}, and `undecodable` with the decoder's error
+    this.open = []; // oldest first: {number, count, prefetch, isExtra}
     this.last = 0; // the highest number so far
     this.limit = 1; // of open claims; it grows while claims return jobs
     this.isBacklog = false; // the latest response filled its claim
@@ -18,12 +18,7 @@ export class Claims {
   }
 
   get canBegin() {
-    return this.open.length < this.limit && !this.hasOpenUpTo(this.last + 1 - numbersKept) && !this.open.some(({undecodable}) => undecodable);
-  }
-
-  // Whether only undecodable claims are open. Until then, a heartbeat cannot tell their jobs from those of other claims.
-  get needsRecovery() {
-    return this.open.length > 0 && this.open.every(({undecodable}) => undecodable);
+    return this.open.length < this.limit && !this.hasOpenUpTo(this.last + 1 - numbersKept);
   }
 
   hasOpenUpTo(number) {

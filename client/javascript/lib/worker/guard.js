@@ -2,7 +2,7 @@
 //
 // An unhandled rejection or a call to process.exit() in a handler fails only that handler's attempt. An uncaught
 // exception still ends the process, because Node.js cannot safely resume after one. In that case, crash_rule.js decides
-// which jobs spend an attempt. If the program continues after the exception, the handler is asked to stop.
+// which jobs spend an attempt. If the program continues after the exception, the handler has 10 seconds to finish.
 import modules from "node:module";
 import process from "node:process";
 import {setImmediate} from "node:timers";

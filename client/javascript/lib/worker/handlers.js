@@ -1,16 +1,25 @@
 // A worker's handlers, by task name and queue.
 
-/** @typedef {{handler: Function | URL, place: string, queue: string, client: object, hasServed: boolean}} Entry */
+/** @typedef {{handler: Function | URL, place: string, origin: string, queue: string, client: object, hasServed: boolean}} Entry */
+
+let turn = 0; // rises after each synchronous run of code that has registered a handler
 
 const sourceOf = (/** @type {Entry} */ {handler}) => (handler instanceof URL ? handler.href : `${handler.name} ${handler}`);
 
-/** Returns the file name, line and column of the call of the function that created `error`. A reload can add a query to the name. */
-export const callerOf = (/** @type {Error} */ error) => (String(error.stack).split("\n")[2] || "").replace(/\?.*(?=:\d+:\d+)|\)$/g, "").replace(/.*[/\\]/, "");
+/**
+ * Describes the call of the function that created `error`. `place` is the file name, line and column, without the query that
+ * a reload can add. `origin` differs between the copies of a module, because each has another URL or loads at another time.
+ */
+export function callerOf(/** @type {Error} */ {stack = ""}) {
+  Promise.resolve().then(() => (turn += 1));
+  const place = (String(stack).split("\n")[2] || "").replace(/\?.*(?=:\d+:\d+)|\)$/g, "").replace(/.*[/\\]/, "");
+  return {place, origin: turn + String(stack).replace(/:\d+:\d+/g, "")};
+}
 
 // A module that is imported twice registers a copy of its function at the same place, for the same queue. Otherwise, the same
-// source text is more likely a closure with other values.
-const isSame = (/** @type {Entry} */ one, /** @type {Entry} */ other) =>
-  one.handler === other.handler || (sourceOf(one) === sourceOf(other) && (one.handler instanceof URL || (one.place === other.place && one.queue === other.queue)));
+// source text is more likely a closure with other values, as from a loop.
+const isSame = (/** @type {Entry} */ one, /** @type {Entry} */ other) => one.handler === other.handler || (sourceOf(one) === sourceOf(other) &&
+  (one.handler instanceof URL || (one.place === other.place && one.queue === other.queue && one.origin !== other.origin)));
 
 export class Handlers {
   constructor() {

@@ -10,7 +10,7 @@ const smoothing = 16; // the number of jobs over which the handlers' mean time i
 export class Prefetch {
   // limit: the maximum number of unstarted jobs.
   // release(lease): gives an unstarted job back.
-  constructor({limit, concurrency, release}) {
+  constructor(limit, concurrency, release) {
     Object.assign(this, {limit, concurrency, release, leases: [], timer: null});
     this.target = 0; // the current size limit of the buffer
     this.meanMs = Infinity; // of a handler

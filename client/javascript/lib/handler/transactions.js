@@ -1,0 +1,33 @@
+// An attempt's database transaction, which the worker's `transaction` hook opens. Saves and steps inside it wait for the commit.
+import {callHook} from "./hooks.js";
+
+export const snoozeLoop = "the job snoozed in a transaction, which rolled back its checkpoint, so it would repeat its work forever; " +
+  "pass {external: true} to saveCheckpoint() to save at once, or {external: false} if the rollback undoes the work";
+
+export class Transaction {
+  constructor() {
+    this.isOpen = false; // the handler has begun, and the hook has not committed
+    this.hasUnmarkedSave = false; // the latest save waits for a commit, and did not say so with the option `external`
+  }
+
+  /**
+   * Calls hook(next), where next() runs the handler. A hook can call next() again after a rollback.
+   * @param {(next: () => Promise<void>) => unknown} hook
+   * @param {() => Promise<void>} handle
+   * @param {{afterCommit: () => unknown, afterRollback: () => void}} deferred Saves or forgets what has waited.
+   */
+  async run(hook, handle, {afterCommit, afterRollback}) {
+    let hasSucceeded = false;
+    try {
+      await callHook(hook, async () => {
+        if (this.isOpen) afterRollback();
+        [this.isOpen, this.hasUnmarkedSave, hasSucceeded] = [true, false, false];
+        await handle();
+        hasSucceeded = true;
+      });
+      if (hasSucceeded) this.isOpen = this.hasUnmarkedSave = false;
+    } finally {
+      await (this.isOpen ? afterRollback() : afterCommit());
+    }
+  }
+}

@@ -1,0 +1,187 @@
+// Sends a pool's claims: their sizes, poll times and retries.
+import {setImmediate} from "node:timers/promises";
+import {now} from "../base/clock.js";
+import {KathikonError, NotFound, Stopped, isTransient} from "../errors.js";
+import {Claims} from "./claims.js";
+import {nameOf} from "./plan.js";
+import {Prefetch} from "./prefetch.js";
+
+/** @typedef {{number: number, count: number, prefetch: number, isExtra: boolean, isOverdue?: boolean, asText?: boolean}} Claim */
+
+const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
+const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
+const extraWaitMs = 500; // the long-poll time while other claims are open, because a node limits its long polls
+const overdueMs = 300; // a response that is this late may be lost, so a heartbeat then lists and renews the claim's jobs
+const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
+const reopenMs = 100; // the delay before an expired session is replaced
+const pauseMsMax = 5000;
+const rejectedMs = 60000; // a standalone worker exits after its only cluster has rejected it for this long
+const claimMax = 1000; // the cluster's limit on the jobs in one claim
+const leasesMax = 4096; // the cluster's limit on the jobs that one session holds
+
+export class Claimer {
+  /**
+   * @param {import("./pool.js").Pool} pool
+   * @param {{queues: string[], optional?: string[], concurrency: number, prefetch?: number, survivesRejection?: boolean}} options
+   *   `optional` has the queues that the pool serves only if its user may claim from them.
+   */
+  constructor(pool, {queues, optional = [], concurrency, prefetch = 0, survivesRejection}) {
+    this.pool = pool;
+    this.queues = queues;
+    this.optional = optional.map(nameOf);
+    this.survivesRejection = survivesRejection;
+    this.claims = new Claims();
+    this.prefetch = new Prefetch(prefetch, concurrency, pool.slots.giveBack.bind(pool.slots));
+    this.rejectedAt = -Infinity; // since when the cluster has rejected all claims, or 0; a rejection at startup is fatal
+    /** @type {Error?} */ this.rejection = null; // the error that ends run()
+    this.waitMs = busyWaitMs;
+    this.waitMsMax = waitMs; // at most half of the shortest lease so far, because a lease is counted from the start of its poll
+    this.quiet = false;
+  }
+
+  /** Claims jobs until the pool ends. Errors are logged and retried. Only a rejection by the cluster is thrown. */
+  async run() {
+    await this._repeat(() => this._dispatch(), () => !this.rejection);
+    if (this.rejection) throw this.rejection;
+  }
+
+  /** Stops claiming jobs and releases the unstarted ones. Running jobs continue. */
+  stop() {
+    if (!this.quiet) this.interrupt();
+    this.quiet = true;
+    this.prefetch.releaseAll();
+    this.pool.wake();
+  }
+
+  dropQueues(/** @type {string[]} */ names) {
+    this.queues = this.queues.filter((queue) => !names.includes(nameOf(queue)));
+    if (this.queues.length === 0) this.stop();
+  }
+
+  /** Aborts the requests of the open claims, or of the overdue ones. A claim that stays open is sent again immediately. */
+  interrupt(onlyOverdue = false) {
+    for (const {request, isOverdue} of this.claims.open) if (isOverdue || !onlyOverdue) request.abort(new Stopped("quiet"));
+  }
+
+  /** Starts prefetched jobs in the free slots. */
+  startPrefetched() {
+    for (let held; this._free > 0 && (held = this.prefetch.take()); ) {
+      if (held.stopped) this.pool.slots.giveBack(held);
+      else this.pool.slots.run(held);
+    }
+  }
+
+  /** The slots that are neither busy nor reserved for a claim. */
+  get _free() {
+    return this.pool.slots.free - this.claims.reserved;
+  }
+
+  /** The most jobs that the cluster would lease to a new claim. */
+  get _room() {
+    return Math.min(claimMax, leasesMax - this.pool.leases.held.size - this.claims.reserved);
+  }
+
+  _canClaim() {
+    const {pool: {over, session, leases, slots}, claims, prefetch} = this;
+    if (this.quiet || over || !session || !claims.canBegin) return false;
+    const heldMax = 2 * (slots.concurrency + prefetch.target); // includes unconfirmed outcomes
+    return (this._free > 0 || (claims.isPrefetchAmple && prefetch.needsRefill)) && leases.held.size - slots.overdue.size < heldMax && this._room > 0;
+  }
+
+  /** Calls `step` for as long as `isWanted()` holds, and backs off after errors. */
+  async _repeat(/** @type {() => Promise<void>} */ step, /** @type {() => boolean} */ isWanted) {
+    const {pool} = this;
+    const isDone = () => pool.over || !isWanted();
+    for (let pause = 100; !isDone(); ) {
+      try {
+        await step();
+        pause = 100;
+        continue;
+      } catch (/** @type {any} */ error) {
+        if (isDone()) return;
+        if (error instanceof NotFound || error.type === "session") pool.loseSession();
+        else if (error instanceof KathikonError && !isTransient(error)) {
+          this.rejectedAt = this.rejectedAt || now();
+          if (!this.survivesRejection && now() > this.rejectedAt + rejectedMs) this.rejection = error;
+          else pool.warn(`${pool.address}: the cluster rejected this worker`, error, rejectedMs, "error");
+          pool.wake();
+          pause = pauseMsMax;
+        } else pool.warn("cannot claim jobs", error);
+      }
+      await pool.until(isDone, pause);
+      pause = Math.min(2 * pause, pauseMsMax);
+    }
+  }
+
+  /** Waits until claims are due, and starts them in the background. */
+  async _dispatch() {
+    const {pool} = this;
+    if (!pool.session) await pool.openSession();
+    await pool.until(() => pool.over || this.rejection || !pool.session || this._canClaim());
+    if (!pool.session) await pool.until(() => pool.over, reopenMs);
+    if (pool.leases.held.size > 0) await setImmediate(); // jobs that finish in this iteration of the event loop share the claim
+    while (this._canClaim()) {
+      const free = Math.min(this._free, this._room);
+      const claim = this.claims.begin(free, Math.min(this.prefetch.wanted, this._room - free));
+      this._repeat(() => this._claim(claim), () => this.claims.open.includes(claim));
+    }
+  }
+
+  /** Sends a claim once. A retry reuses the sequence number, count and slots, so jobs from a lost response are redelivered. */
+  async _claim(/** @type {Claim} */ claim) {
+    const {pool, prefetch} = this;
+    const response = await this._request(claim);
+    pool.wake();
+    if (!response || !this.claims.open.includes(claim)) return;
+    const {jobs, bytes, sent} = response;
+    this.rejectedAt = 0;
+    this.waitMs = jobs.length > 0 ? busyWaitMs : waitMs;
+    prefetch.noteClaim(claim, jobs.length, bytes);
+    this.claims.finish(claim, jobs.length, prefetch.isAmple);
+    for (const job of jobs) this.waitMsMax = Math.min(this.waitMsMax, Math.max(Math.floor(job.lease_ms / 2), extraWaitMs));
+    const starting = this.quiet ? 0 : claim.count;
+    for (const [at, held] of jobs.map((job) => pool.hold(job, sent)).entries()) {
+      if (at < starting) pool.slots.run(held);
+      else prefetch.add(held);
+    }
+    if (this.quiet) prefetch.releaseAll();
+    this.startPrefetched();
+  }
+
+  /** @returns {Promise<{jobs: {lease_ms: number}[], bytes: number, sent: number} | null>} The jobs and the time of the last try, or null to retry. */
+  async _request(/** @type {Claim} */ claim) {
+    const {pool} = this;
+    const {transport} = pool.client;
+    const {number, count, prefetch} = claim;
+    const body = {queues: this.queues, count, prefetch: prefetch || undefined, session: pool.session, number};
+    const pollMs = claim.isExtra ? extraWaitMs : Math.min(this.waitMs, this.waitMsMax);
+    const times = {waitMs: this.quiet || count === 0 ? 0 : pollMs, timeoutMs: transport.settings.nodes.length > 1 ? 2 * hungMs : hungMs};
+    if (claim.isOverdue) times.timeoutMs *= 2; // all nodes may be slow
+    const {signal} = Object.assign(claim, {request: new AbortController(), isOverdue: false}).request;
+    const overdue = setTimeout(() => pool.tell({beat: (claim.isOverdue = true)}), times.waitMs + overdueMs);
+    let [bytes, sent] = [1, now()];
+    /** @type {(content: unknown, size: number, tookMs: number) => void} */
+    const inspect = (content, size, tookMs) => void ([bytes, sent] = [size, now() - tookMs]);
+    try {
+      const {jobs} = await transport.call("POST", "/v1/jobs/claim", body, {...times, signal, inspect, query: claim.asText ? {payloads: "text"} : {}});
+      return {jobs, bytes, sent};
+    } catch (/** @type {any} */ error) {
+      if (signal.aborted) return null;
+      if (this.optional.includes(error.queue) && body.queues.map(nameOf).includes(error.queue) && this.queues.length > 1) {
+        pool.warn(`not serving the queue ${error.queue} at ${pool.address}`, error);
+        this.dropQueues([error.queue]);
+      } else if (error instanceof KathikonError) throw error;
+      else if (!claim.asText) claim.asText = true; // each job's arguments are then decoded separately
+      else {
+        // The claim ends without jobs, so heartbeats release them. The pause keeps the pool from leasing the whole queue.
+        pool.warn("cannot decode the claimed jobs", error, undefined, "error");
+        pool.tell({beat: true});
+        await pool.until(() => pool.over, hungMs);
+        return {jobs: [], bytes, sent};
+      }
+      return null;
+    } finally {
+      clearTimeout(overdue);
+    }
+  }
+}
