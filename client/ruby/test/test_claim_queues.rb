@@ -9,22 +9,20 @@ require_relative "replace"
 class ClaimQueuesTest < Minitest::Test
   def run = Replace.during(Kathikon, :logger, Logger.new(File::NULL)) { super }
 
-  def kept(required, optional, *rights)
+  # Returns whether the claim went on after each rejection, and the remaining queues.
+  def kept(required, optional, *forbidden, all: false)
     queues = Kathikon::ClaimQueues.new(required, optional)
-    [queues.skip_forbidden({ "name" => "shop", "rights" => rights }), queues.to_a]
+    [forbidden.map { |name| queues.skip_forbidden(name, all: all) }, queues.to_a]
   end
 
-  def test_only_claim_permissions_count
-    assert_equal [true, %w[money a:b mail.eu]],
-                 kept(%w[money], %w[default a:b mail.eu mail money], "enqueue,manage:*", "claim:a:b", "enqueue,claim:mail.*")
+  def test_only_the_optional_queue_that_the_cluster_names_is_skipped
+    assert_equal [[true, true], %w[money mail.eu]], kept(%w[money], %w[mail mail.eu money], "mail", "mail")
+    assert_equal [[false, false], %w[money mail]], kept(%w[money], %w[mail money], "money", nil)
   end
 
-  def test_permissions_for_all_queues_skip_nothing
-    %w[cluster claim:*].each { |right| assert_equal [false, %w[money default]], kept(%w[money], %w[default], right) }
-  end
-
-  def test_the_last_queues_are_not_skipped
-    assert_equal [false, %w[default mail]], kept([], %w[default mail], "claim:money")
+  def test_a_worker_that_may_claim_nothing_tries_all_its_queues_again
+    assert_equal [[true, false], %w[default mail]], kept([], %w[default mail], "default", "mail")
+    assert_equal [[true, true], []], kept([], %w[default mail], "default", "mail", all: true)
   end
 
   def test_optional_queues_do_not_exceed_the_limit_of_a_claim

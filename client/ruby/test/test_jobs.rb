@@ -84,7 +84,7 @@ class JobsTest < Minitest::Test
     attempt = Kathikon::Attempt.new({ "id" => "1", "worker" => "fragile", "attempt" => 1, "args" => args })
     Fragile.define_method(:perform, &handler)
     worker = Kathikon::Worker.new(client: nil, around: around, on_error: ->(error, _) { told << error })
-    worker.perform(Kathikon::Task.names["fragile"], attempt, nil)
+    Kathikon::Slots.new(worker, nil, 1).perform(Kathikon::Task.names["fragile"], attempt)
   ensure
     Fragile.remove_method(:perform)
   end

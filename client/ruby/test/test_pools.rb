@@ -36,7 +36,7 @@ class PoolsTest < Minitest::Test
     %w[a b].each { |queue| define(queue) }
     claimed = [{}, { equal_weights: false }, { queues: %w[a b] }, { queues: %w[a=5 b], equal_weights: true }].map do |options|
       worker = Kathikon::Worker.new(client: MAIN, **options)
-      Kathikon::Pool.new(Struct.new(:worker).new(worker), worker.plans.first, 0, nil).instance_variable_get(:@queues).with_weights
+      Kathikon::Pool.new(Struct.new(:worker).new(worker), worker.plans.first, 0, nil).claimer.queues.with_weights
     end
     assert_equal [%w[a=1 b=1], %w[a b], %w[a b], %w[a=5 b=1]], claimed
   end
@@ -55,7 +55,7 @@ class PoolsTest < Minitest::Test
     worker = Kathikon::Worker.new(client: MAIN, queues: %w[urgent=5 private pay])
     plan = worker.plans.find { |one| one.client == BILLING }
     queues = Kathikon::ClaimQueues.new(plan.queues, plan.optional_queues, order: worker.queues)
-    queues.skip_forbidden({ "rights" => %w[claim:pay claim:urgent] })
+    queues.skip_forbidden("private")
     assert_equal %w[urgent=5 pay], queues.to_a
     assert_equal 64, pools(concurrency: (1..63).to_h { |number| ["q#{number}", 1] }, queues: ["pay", *(1..63).map { |number| "q#{number}" }]).size
   end

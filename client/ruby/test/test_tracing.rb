@@ -51,7 +51,7 @@ class TracingTest < Minitest::Test
 
   def test_an_attempt_is_a_consumer_span_that_records_the_error
     attempt = Kathikon::Attempt.new({ "id" => "1", "worker" => "broken", "queue" => "mail", "args" => {}, "trace" => "parent a=1" })
-    Kathikon::Worker.new(client: nil).perform(Kathikon::Task.find(attempt), attempt, nil)
+    Kathikon::Slots.new(Kathikon::Worker.new(client: nil), nil, 1).perform(Kathikon::Task.find(attempt), attempt)
     span = OpenTelemetry.span
     assert_equal ["broken", :consumer, %w[parent a=1], [:error, "no disk"]], [span.name, span.kind, span.parent.values, span.status]
     assert_equal %w[process mail IOError], span.attributes.values_at("messaging.operation.name", "messaging.destination.name", "error.type")

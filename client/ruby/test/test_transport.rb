@@ -252,7 +252,7 @@ class TransportTest < Minitest::Test
 
   def test_a_client_without_a_cluster_id_does_not_use_the_last_known_address
     there, @closes = client("http://nodes.invalid:1"), true
-    with_addresses(node([404, PROBLEM, "{}"], good)) { assert_raises(Kathikon::Error) { there.enqueue("w") } }
+    with_addresses(node([400, PROBLEM, "{}"], good)) { assert_raises(Kathikon::Error) { there.enqueue("w") } }
     Replace.during(Addrinfo, :getaddrinfo, ->(*) { raise SocketError, "the lookup failed" }) do
       assert_raises(Kathikon::Unavailable) { there.transport.call("POST", "/v1/x", {}, timeout: SHORT) }
     end
@@ -339,6 +339,12 @@ class TransportTest < Minitest::Test
       assert_equal ["priority: too high", "invalid", "priority"], [error.message, error.type, error.field]
     end
     assert_equal 5, @requests.size
+  end
+
+  def test_only_a_404_with_our_problem_type_comes_from_a_node
+    foreign, own = ["about:blank", "urn:kathikon:not_found"].map { |type| [404, PROBLEM, JSON.generate(type: type, detail: "no job has that id")] }
+    assert_equal "not_found", assert_raises(Kathikon::NotFound) { client(node(foreign, own)).get("1") }.type
+    assert_equal 2, @requests.size
   end
 
   def test_an_ipv6_address_is_in_brackets_in_the_host_header

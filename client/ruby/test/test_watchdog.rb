@@ -22,18 +22,21 @@ class WatchdogTest < Minitest::Test
 
   def setup
     Kathikon::Transport.recorder = @cluster = Cluster.new
-    @watchdog = Kathikon::WatchedSession.new(Process.ppid, 20.0, { url: "http://127.0.0.1:1" }) { |message| @message = message }
+    @watchdog = Kathikon::WatchedSession.new(Process.ppid, { url: "http://127.0.0.1:1" }) { |message| @message = message }
   end
 
   def teardown = Kathikon::Transport.recorder = nil
 
   # The worker has said this, and has been held up since then for so long.
   def after(held_up, **words)
-    worker = { session: "5", number: 1, every: 20.0, ends: false, groups: [], limits: [], **words }
+    worker = { session: "5", every: 20.0, ends: false, groups: [], limits: [], **words }
     @watchdog.update(worker.transform_keys(&:to_s))
     @watchdog.send(:receive_unread)
     @watchdog.instance_variable_set(:@awaiting_since, held_up && (Kathikon.now - held_up))
   end
+
+  # Sends a heartbeat, and waits for the requests that follow it.
+  def heartbeat = @watchdog.send(:heartbeat).then { @watchdog.instance_variable_get(:@helper)&.join }
 
   def test_it_hands_on_what_the_cluster_says
     after(nil)
@@ -42,16 +45,11 @@ class WatchdogTest < Minitest::Test
     assert_equal [%w[POST heartbeat]], @cluster.said
   end
 
-  def test_it_repeats_a_stop_request_without_polling_again
-    methods = []
-    Kathikon::Transport.recorder = ->(method, *) { { "jobs" => [], "number" => 1, "wish" => "stop" }.tap { methods << method } }
-    2.times do
-      after(nil)
-      @watchdog.instance_variable_set(:@polled_at, Kathikon.now - 20)
-      @watchdog.send(:heartbeat)
-      assert_equal "stop", @message[:wish]
-    end
-    assert_equal %w[POST PUT POST], methods
+  def test_it_passes_on_the_control_request_in_a_heartbeat
+    Kathikon::Transport.recorder = ->(*) { { "jobs" => [], "wish" => "stop" } }
+    after(nil)
+    heartbeat
+    assert_equal "stop", @message[:wish]
   end
 
   def test_it_uses_a_rotated_token_file_without_waiting_for_the_worker
@@ -63,34 +61,25 @@ class WatchdogTest < Minitest::Test
     end
   end
 
-  def test_a_stalled_poll_delays_no_heartbeat
-    methods, resume = [], Queue.new
-    Kathikon::Transport.recorder = lambda do |method, *|
-      resume.pop if method == "PUT"
-      methods << method
-      { "jobs" => [], "number" => 1 }
+  def test_a_stalled_report_for_a_blocked_worker_delays_no_heartbeat
+    routes, resume = [], Queue.new
+    Kathikon::Transport.recorder = lambda do |_, path, *|
+      resume.pop if path.end_with?("/fail")
+      routes << File.basename(path)
+      { "jobs" => JOBS }
     end
-    after(nil, every: 0.01)
-    @watchdog.instance_variable_set(:@polled_at, Kathikon.now - 20)
+    after(1, limits: [["11", Kathikon.now - 2]])
     Thread.new { 3.times { @watchdog.send(:heartbeat) } }.join(60)
     resume.close
-    @watchdog.send(:clean_up_after_worker)
-    assert_equal %w[POST POST POST PUT POST DELETE], methods
-  end
-
-  def test_a_failed_poll_does_not_hide_the_jobs_of_a_heartbeat
-    Kathikon::Transport.recorder = ->(method, *) { method == "PUT" ? raise("no response") : { "jobs" => JOBS } }
-    after(nil)
-    @watchdog.instance_variable_set(:@polled_at, Kathikon.now - 20)
-    @watchdog.send(:heartbeat)
-    assert_equal [JOBS, "no response"], @message.values_at(:jobs, :trouble)
+    @watchdog.instance_variable_get(:@helper).join
+    assert_equal %w[heartbeat heartbeat heartbeat fail], routes
   end
 
   def test_it_starts_after_a_deploy_has_removed_the_gem
     script = <<~RUBY
       require "\#{ARGV[0]}/lib/kathikon/watchdog/supervisor"
       File.rename("\#{ARGV[0]}/lib", "\#{ARGV[0]}/removed")
-      print Kathikon::WatchdogProcess.new([Kathikon::Settings.new(url: "http://127.0.0.1:1")]).listen.keys
+      print Kathikon::Supervisor.new([Kathikon::Settings.new(url: "http://127.0.0.1:1")]).listen.keys
     RUBY
     Dir.mktmpdir do |directory|
       FileUtils.cp_r(File.expand_path("../lib", __dir__), directory)
@@ -105,7 +94,7 @@ class WatchdogTest < Minitest::Test
 
   def test_for_one_that_is_held_up_it_minds_time_limits
     after(6, limits: [["11", Kathikon.now - 2], ["22", Kathikon.now + 3600]])
-    _, told = capture_io { @watchdog.send(:heartbeat) }
+    _, told = capture_io { heartbeat }
     assert_match(/blocked the worker for \d+ s/, told)
     assert_equal [%w[POST heartbeat], ["POST", "fail", ["1", "time limit"]]], @cluster.said
   end
@@ -120,7 +109,7 @@ class WatchdogTest < Minitest::Test
 
   def test_after_long_enough_none_of_its_jobs_moves
     after(601)
-    capture_io { @watchdog.send(:heartbeat) }
+    capture_io { heartbeat }
     assert_equal ["POST", "fail", ["1", "the worker hangs"], ["2", "the worker hangs"]], @cluster.said.last
   end
 

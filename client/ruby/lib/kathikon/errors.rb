@@ -8,11 +8,12 @@ module Kathikon
   # - `field`: the name of the invalid field.
   # - `holder`: the id of the job holding the unique key.
   # - `member`: the id of a duplicate that waits for the holder in its batch.
+  # - `queue`: the queue that the user may not claim from.
   # - `job`: for OutcomeUnknown, the job or jobs that may have been stored. For JobFailed, the job's
   #   full record.
   class Error < StandardError
     attr_reader :type, :status, :field, :holder
-    attr_accessor :job, :member
+    attr_accessor :job, :member, :queue
 
     def initialize(text = nil, type: "", status: 0, field: nil, holder: nil, job: nil)
       super(text)
@@ -72,18 +73,11 @@ module Kathikon
                     507 => Full }.freeze
   private_constant :ERROR_CLASSES
 
-  # Returns whether a worker should repeat the request that raised `error`.
-  def self.transient?(error) = !error.is_a?(Error) || error.is_a?(Unavailable) || error.is_a?(OutcomeUnknown) || error.status >= 500
-
-  # Returns whether to retry a request that records finished work. An operator can still restore a missing permission.
-  # Internal to the package.
-  def self.resend?(error) = transient?(error) || error.is_a?(Refused)
-
   # Returns the exception for an error response (application/problem+json).
   def self.error_for(status, problem)
     kind = ERROR_CLASSES.fetch(status) { status >= 500 ? Error : Invalid }
     text = problem["detail"] || problem["title"] || "HTTP status #{status}"
     kind.new(text, status: status, field: problem["field"], type: problem["type"].to_s.delete_prefix("urn:kathikon:"), holder: problem["holder"])
-        .tap { |error| error.member = problem["member"] }
+        .tap { |error| error.member, error.queue = problem.values_at("member", "queue") }
   end
 end

@@ -24,7 +24,7 @@ module Kathikon
       # Internal to Testing.cluster.
       def initialize(pipe)
         @pipe, @lock = pipe, Mutex.new
-        @url = response["url"]
+        @url = request["url"]
       end
 
       # Returns the leader's number, or nil if a majority is down.
@@ -44,15 +44,10 @@ module Kathikon
 
       private
 
-      def request(command)
-        @lock.synchronize do
-          @pipe.puts(command)
-          response
-        end
-      end
-
-      def response
-        status = JSON.parse(@pipe.gets || '{"error": "the command has exited"}')
+      # Sends the command, if any, and returns the sandbox's next status.
+      def request(command = nil)
+        line = @lock.synchronize { @pipe.tap { @pipe.puts(command) if command }.gets }
+        status = JSON.parse(line || '{"error": "the command has exited"}')
         status["error"] ? raise("kathikon sandbox: #{status["error"]}") : status
       end
     end

@@ -69,7 +69,7 @@ module Kathikon
       outer_nodes = Transport.test_nodes
       ENV.update("KATHIKON_URL" => url, "KATHIKON_SPOOL" => nil)
       # The node would reject an access token that belongs to another cluster.
-      Transport.override = Settings.new(environment: ENV.to_h.reject { |name, _| name.include?("TOKEN") })
+      Transport.override = Cluster.attach(Settings.new(environment: ENV.to_h.reject { |name, _| name.include?("TOKEN") }))
       Transport.test_nodes = [*outer_nodes, *Transport.override.nodes]
       yield
     ensure

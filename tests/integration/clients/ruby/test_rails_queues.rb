@@ -142,7 +142,7 @@ class RailsQueuesTest < Minitest::Test
     application({ named: "queue_as :money", block: "queue_as { 'reports.daily' }", plain: "" })
     start_worker_as("claim:money", "enqueue,claim:reports.*", "enqueue:default")
     enqueue("NamedJob.perform_later", "BlockJob.perform_later").each { |id| result_of(id) }
-    assert_equal 1, log.scan(%(not serving "default": user 'shop' has no claim permission)).size, log
+    assert_equal 1, log.scan(%(not serving "default": the user has no claim permission)).size, log
   end
 
   def test_a_pool_whose_discovered_queues_are_all_forbidden_does_not_stop_the_worker

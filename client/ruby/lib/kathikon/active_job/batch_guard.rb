@@ -49,7 +49,7 @@ module Kathikon
         end
 
         # Returns whether the thread is in a transaction other than that of a test.
-        def transaction? = Commit.connections(Attempt.new({})).any?
+        def transaction? = Transactions.connections(Attempt.new({})).any?
 
         # Returns whether Rails enqueues the job only after the open transactions have committed.
         def deferred?(job)

@@ -1,6 +1,23 @@
 # frozen_string_literal: true
 
+require "logger"
+require_relative "process_local"
+
 module Kathikon
+  class << self
+    attr_writer :logger
+
+    # Returns the library's logger. The default logger writes warnings and errors to stderr.
+    def logger = @logger ||= Logger.new($stderr, level: Logger::WARN, progname: "kathikon")
+
+    # Writes to the logger. A broken logger must not affect jobs, so its exceptions are ignored.
+    def log(level, text)
+      logger.public_send(level, text)
+    rescue StandardError, ScriptError, SystemExit, SystemStackError
+      nil
+    end
+  end
+
   # Rate-limits repeated warnings.
   class Warnings
     TOPICS_MAX = 1000

@@ -3,8 +3,8 @@
 require_relative "../errors"
 
 module Kathikon
-  # The text of settings, which the node, the CLI and all packages read alike. Errors never show a value,
-  # which may be a secret. Internal to the package.
+  # The text of settings, which the node, the CLI and all packages read alike. Errors show only numeric settings,
+  # because others may be secrets. Internal to the package.
   module Text
     # The characters that must not start or end a setting.
     STRAY = {
@@ -30,6 +30,13 @@ module Kathikon
         text = setting(name, environment[name])
         reject(name, "has a trailing comment; put the comment on a separate line") if text.include?("#") && !File.exist?(text)
         text unless text.empty?
+      end
+
+      # Returns the milliseconds in an environment variable, or the default. Raises ArgumentError if they are outside the range.
+      def milliseconds(name, default, range)
+        text = variable(name) or return default
+        return text.to_i if text.match?(/\A\d+\z/) && range.cover?(text.to_i)
+        raise ArgumentError, "#{name} must be a number of milliseconds from #{range.min} to #{range.max}, not #{text.inspect}"
       end
 
       private

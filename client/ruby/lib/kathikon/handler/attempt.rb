@@ -135,6 +135,14 @@ module Kathikon
       {}
     end
 
+    # Sends a request that needs the job's lease, and raises Stopped if the lease is lost. Internal to the package.
+    def request(method, route, body = nil)
+      @client.transport.call(method, "/v1/jobs/#{@id}/#{route}", body)
+    rescue Conflict, NotFound
+      stop("lost")
+      check
+    end
+
     # Raises Stopped if the handler should stop. The stop then decides the job's outcome, even if the
     # handler rescues the exception and returns.
     def check

@@ -1,9 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "../base/logs"
-require_relative "../transport/transport"
-require_relative "../worker/reporter"
-require_relative "results"
+require_relative "../base/retries"
 require_relative "transactions"
 
 module Kathikon
@@ -13,8 +11,7 @@ module Kathikon
     BYTES_MAX = 32_768 # the cluster's limit
     STATE = "kathikon_active_job" # the key under which an Active Job's state is stored next to its steps
     WARNINGS = Warnings.new
-    PendingSave = Struct.new(:transactions, :value, :is_unmarked)
-    private_constant :STATE, :WARNINGS, :PendingSave
+    private_constant :STATE, :WARNINGS
 
     # Holds the checkpoint of a job that runs without a cluster.
     class MemoryStore
@@ -29,7 +26,7 @@ module Kathikon
         @attempt, @number = attempt, 0
       end
 
-      def read = Kathikon.payload(request("GET"), "checkpoint")
+      def read = Kathikon.payload(@attempt.request("GET", "checkpoint"), "checkpoint")
 
       # The numbers of an attempt's saves must rise. They come from the clock, so that they also rise
       # between a worker and the job's process.
@@ -41,46 +38,30 @@ module Kathikon
       private
 
       # Retries like an outcome: until the cluster responds, or the worker gives up the job.
-      def put(body, pause = Reporter::PAUSE)
-        request("PUT", body)
-      rescue Error => e
-        raise if e.is_a?(Full) || !Kathikon.resend?(e)
-        @attempt.check if @attempt.shutting_down? || @attempt.pending_stop == "time limit"
-        WARNINGS.log(:save, 5, "job #{@attempt.id}: cannot save the checkpoint yet: #{e.message}")
-        sleep(pause)
-        pause = [2 * pause, Reporter::PAUSE_MAX].min
-        retry
-      end
+      def put(body) = Retries.with_backoff(method(:check_failure)) { @attempt.request("PUT", "checkpoint", body) }
 
-      def request(method, body = nil)
-        @attempt.client.transport.call(method, "/v1/jobs/#{@attempt.id}/checkpoint", body)
-      rescue Conflict, NotFound => e
-        raise if e.is_a?(NotFound) && !e.message.include?("no job has that id")
-        @attempt.stop("lost")
-        @attempt.check
+      def check_failure(error)
+        raise error if !error.is_a?(Error) || error.is_a?(Full) || !Retries.resend?(error)
+        @attempt.check if @attempt.shutting_down? || @attempt.pending_stop == "time limit"
+        WARNINGS.log(:save, 5, "job #{@attempt.id}: cannot save the checkpoint yet: #{error.message}")
       end
     end
-
-    attr_reader :undone_by_snooze # whether a Snooze has rolled back the latest save, which was unmarked
 
     def initialize(attempt, store)
-      @attempt, @store, @lock, @names = attempt, store, Mutex.new, {}
-      @uncommitted = {} # the results of finished steps that wait for a commit
-      @pending = [] # the direct saves that wait for a commit, oldest first
+      @attempt, @store, @lock, @names, @transactions = attempt, store, Mutex.new, {}, Transactions.new(attempt, method(:uninterrupted))
     end
 
+    def undone_by_snooze = @transactions.undone_by_snooze
     def load = @lock.synchronize { Kathikon.copy(newest) }
 
     # Lets another call of the handler use the same step names.
-    def begin_call = @lock.synchronize { @names, @undone_by_snooze = {}, false }
+    def begin_call = @lock.synchronize { @names, @transactions.undone_by_snooze = {}, false }
 
     # Implements Attempt#save_checkpoint.
     def save(value, external: nil)
       uninterrupted do
-        value, connections, @undone_by_snooze = round_trip(value, "the checkpoint"), open_connections(external), false
-        next save_after_commit(value, connections, external.nil?) if connections.any?
-        write(value)
-        @pending.clear
+        check_size(pack(value = round_trip(value, "the checkpoint"), @state))
+        @transactions.after_commit(value, external) { |newest| write(newest) }
         nil
       end
     end
@@ -101,7 +82,7 @@ module Kathikon
       raise TypeError, "a step's name must be a String or a Symbol, not #{name.inspect}" unless name.is_a?(String) || name.is_a?(Symbol)
       reserve(name = round_trip(name, "the step's name"))
       begin
-        @lock.synchronize { [steps, @uncommitted].each { |done| return Kathikon.copy(done[name]) if done.key?(name) } }
+        @lock.synchronize { [steps, @transactions.steps].each { |done| return Kathikon.copy(done[name]) if done.key?(name) } }
         value, is_cut_short = @attempt.guard_step(name, &block)
         is_cut_short ? unsaved(value) : finish_step(name, value, external)
       rescue Exception
@@ -112,8 +93,7 @@ module Kathikon
 
     private
 
-    def newest = @pending.empty? ? current : @pending.last.value
-    def open_connections(external) = external ? [] : Commit.connections(@attempt)
+    def newest = @transactions.saves.empty? ? current : @transactions.saves.last.value
 
     # Returns the result of a step that will run again, which therefore need not be JSON.
     def unsaved(value)
@@ -126,60 +106,13 @@ module Kathikon
     def finish_step(name, value, external)
       uninterrupted do
         result = round_trip(value, "the result of step #{name.inspect}")
-        connections = open_connections(external)
-        check_size(pack({ **steps, **@uncommitted, name => result }, @state))
-        if connections.empty?
-          write_steps({ **steps, name => result })
-        else
-          @uncommitted[name] = result
-          Commit.new(connections, @attempt) { |committed| settle(name, committed) }
-        end
+        check_size(pack({ **steps, **@transactions.steps, name => result }, @state))
+        @transactions.after_commit(result, external, step: name, on_rollback: -> { @names.delete(name) }) { write_steps({ **steps, name => result }) }
         Kathikon.copy(result)
       end
     rescue TypeError, Invalid
       @attempt.note_unsavable_step
       raise
-    end
-
-    def save_after_commit(value, connections, is_unmarked)
-      check_size(pack(value, @state))
-      transactions = connections.map(&:current_transaction)
-      unless @pending.last&.transactions == transactions
-        @pending << (pending = PendingSave.new(transactions))
-        Commit.new(connections, @attempt) { |committed| settle_save(pending, committed) }
-      end
-      @pending.last.value, @pending.last.is_unmarked = value, is_unmarked
-      nil
-    end
-
-    # Writes or drops a pending save, unless a later save has replaced it. If the write fails, this attempt
-    # still loads the value, so that it does not repeat the committed work.
-    def settle_save(pending, committed)
-      after_transaction("the checkpoint") do
-        index = @pending.index { |other| other.equal?(pending) } or next
-        @undone_by_snooze = pending.is_unmarked && Endings.chain_of($!).any?(Snooze) unless committed
-        next @pending.delete_at(index) unless committed
-        @pending.shift(index)
-        write(pending.value)
-        @pending.shift
-      end
-    end
-
-    # Saves a committed step, or frees the name of a step that was rolled back.
-    def settle(name, committed)
-      after_transaction("step #{name.inspect}") do
-        result = @uncommitted.delete(name)
-        committed ? write_steps({ **steps, name => result }) : @names.delete(name)
-      end
-    end
-
-    # Only logs an error, because it would fail a job whose work is committed, and skip the other commit callbacks.
-    def after_transaction(what)
-      uninterrupted do
-        yield
-      rescue StandardError, Stopped => e
-        Kathikon.log(:warn, "job #{@attempt.id}: #{what} was committed but not saved, so a retry may repeat its work: #{e.message}")
-      end
     end
 
     # Runs a save with the lock held. A job's process is stopped only after the save, because the

@@ -5,8 +5,6 @@ module Kathikon
   # gets a consumer span, whose parent is the span that enqueued the job.
   module Tracing
     CONTEXT_BYTES = 640 # the cluster's limit on a trace context
-    IGNORE = ->(_) {}
-    private_constant :IGNORE
 
     class << self
       # Returns the current W3C `traceparent`, followed by a space and the `tracestate` if it fits.
@@ -18,9 +16,9 @@ module Kathikon
         both.bytesize.between?(1, CONTEXT_BYTES) ? both : carrier["traceparent"]
       end
 
-      # Runs the block in the attempt's span, and yields a lambda that records an exception there.
+      # Runs the block in the attempt's span, and yields a lambda that records an exception there, or nothing without a tracer.
       def span(attempt, &block)
-        return yield(IGNORE) unless loaded?
+        return yield unless loaded?
         parent, _, state = attempt.trace.to_s.partition(" ")
         producer = propagator.extract({ "traceparent" => parent, "tracestate" => state })
         attributes = { "messaging.system" => "kathikon", "messaging.operation.name" => "process", "messaging.operation.type" => "process",

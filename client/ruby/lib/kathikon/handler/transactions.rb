@@ -1,9 +1,13 @@
 # frozen_string_literal: true
 
+require_relative "outcome"
+
 module Kathikon
-  # Waits for Active Record transactions to commit. It joins them as a record does, because Rails has no
-  # other commit callback before 7.2. Active Record passes it on from a savepoint to the outer transaction.
-  class Commit
+  # Defers an attempt's saves until its Active Record transactions commit. It joins them as a record does, because Rails has no
+  # other commit callback before 7.2. Active Record passes that record on from a savepoint to the outer transaction.
+  class Transactions
+    Save = Struct.new(:transactions, :value, :is_unmarked)
+
     # Stands in for a record in one connection's transaction.
     class Member
       def initialize(connection, attempt, &on_end)
@@ -12,7 +16,7 @@ module Kathikon
       end
 
       # Active Record also calls this method for a savepoint inside a transaction that is not joinable.
-      def committed!(**) = Commit.open?(@connection, @attempt) ? join : @on_end.call(true)
+      def committed!(**) = Transactions.open?(@connection, @attempt) ? join : @on_end.call(true)
       def rolledback!(**) = @on_end.call(false)
       def before_committed! = nil
       def trigger_transactional_callbacks? = false
@@ -21,7 +25,7 @@ module Kathikon
 
       def join = @connection.add_transaction_record(self)
     end
-    private_constant :Member
+    private_constant :Save, :Member
 
     # Returns the calling thread's connections that are in a transaction.
     def self.connections(attempt)
@@ -39,16 +43,70 @@ module Kathikon
     end
 
     # Calls the block once: with true when all transactions have committed, or with false at the first rollback.
-    def initialize(connections, attempt, &on_end)
-      @open, @on_end = connections.size, on_end
-      connections.each { |connection| Member.new(connection, attempt) { |committed| finish(committed) if !committed || (@open -= 1).zero? } }
+    def self.on_end(connections, attempt)
+      left = connections.size
+      connections.each do |connection|
+        Member.new(connection, attempt) { |committed| yield committed if left.positive? && (left = committed ? left - 1 : 0).zero? }
+      end
+    end
+
+    attr_reader :steps, :saves # the results by step name and the direct saves that wait for a commit, oldest first
+    attr_accessor :undone_by_snooze # whether a Snooze has rolled back the latest direct save, which was unmarked
+
+    # `locked` runs a block under the checkpoint's lock, which the caller of every other method holds.
+    def initialize(attempt, locked)
+      @attempt, @locked, @steps, @saves = attempt, locked, {}, []
+    end
+
+    # Yields the value after the calling thread's transactions commit, or at once if there are none or the work is `external`.
+    # The value is the whole checkpoint, or the result of a `step`. A rollback of that step calls `on_rollback` instead.
+    def after_commit(value, external, step: nil, on_rollback: nil, &write)
+      connections = external ? [] : Transactions.connections(@attempt)
+      return connections.empty? ? yield(value) : defer_step(connections, step, value, on_rollback, &write) if step
+      @undone_by_snooze = false
+      connections.empty? ? yield(value).then { @saves.clear } : defer_save(connections, value, external.nil?, &write)
     end
 
     private
 
-    def finish(committed)
-      on_end, @on_end = @on_end, nil
-      on_end&.call(committed)
+    def defer_step(connections, name, result, on_rollback)
+      @steps[name] = result
+      defer(connections, "step #{name.inspect}") do |committed|
+        @steps.delete(name)
+        committed ? yield(result) : on_rollback.call
+      end
+    end
+
+    # The saves of one transaction share one write.
+    def defer_save(connections, value, is_unmarked, &write)
+      transactions = connections.map(&:current_transaction)
+      unless @saves.last&.transactions == transactions
+        @saves << (save = Save.new(transactions))
+        defer(connections, "the checkpoint") { |committed| settle(save, committed, &write) }
+      end
+      @saves.last.value, @saves.last.is_unmarked = value, is_unmarked
+    end
+
+    # Writes or drops a save, unless a later save has replaced it. If the write fails, this attempt
+    # still loads the value, so that it does not repeat the committed work.
+    def settle(save, committed)
+      index = @saves.index { |other| other.equal?(save) } or return
+      @undone_by_snooze = save.is_unmarked && Endings.chain_of($!).any?(Snooze) unless committed
+      return @saves.delete_at(index) unless committed
+      @saves.shift(index)
+      yield save.value
+      @saves.shift
+    end
+
+    # Only logs an error, because it would fail a job whose work is committed, and skip the other commit callbacks.
+    def defer(connections, what)
+      Transactions.on_end(connections, @attempt) do |committed|
+        @locked.call do
+          yield committed
+        rescue StandardError, Stopped => e
+          Kathikon.log(:warn, "job #{@attempt.id}: #{what} was committed but not saved, so a retry may repeat its work: #{e.message}")
+        end
+      end
     end
   end
 end

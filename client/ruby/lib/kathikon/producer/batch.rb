@@ -65,18 +65,17 @@ module Kathikon
     # Yields this batch and then closes it. Internal to the client.
     def fill
       outer, Thread.current[:kathikon_batch] = Batch.current, self
-      left_early = true
       begin
         yield self
-        left_early = false
+        has_ended = true
       rescue Exception
-        left_early = false
+        has_ended = true
         abandon unless @key
         raise
       ensure
         Thread.current[:kathikon_batch] = outer
         # A timeout or Thread#kill looks the same as `return`, so the batch may be incomplete.
-        Kathikon.log(:warn, "batch #{@id} stays open, because its block was left early; use `next` instead of `return` or `break`") if left_early
+        Kathikon.log(:warn, "batch #{@id} stays open, because its block was left early; use `next` instead of `return` or `break`") unless has_ended
       end
       tap(&:close)
     end

@@ -80,11 +80,7 @@ module Kathikon
     def retry(id) = @transport.call("POST", path(:jobs, id, :retry))
 
     # Deletes a finished job. Deleting a job that does not exist is not an error.
-    def delete(id)
-      @transport.call("DELETE", path(:jobs, id))
-    rescue NotFound
-      nil # an earlier try of this request may have deleted the job
-    end
+    def delete(id) = delete_path(path(:jobs, id))
 
     # Creates or updates the named schedule, which enqueues `job` at the times given by a cron
     # expression such as "0 6 * * *". Options:
@@ -165,6 +161,12 @@ module Kathikon
       raise NotYet, "job #{id} has not reached the cluster yet: #{e.message}" if Kathikon.now >= limit
       sleep((limit - Kathikon.now).clamp(0.0, Producer::PROBE_INTERVAL))
       retry
+    end
+
+    def delete_path(path)
+      @transport.call("DELETE", path)
+    rescue NotFound
+      nil # an earlier try of this request may have deleted the object
     end
 
     def successor_of(id)

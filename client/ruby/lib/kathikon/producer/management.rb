@@ -71,11 +71,7 @@ module Kathikon
     def resume_schedule(name) = request("POST", named_path(:schedules, name, :resume))
 
     # Deletes a schedule. Deleting a schedule that does not exist is not an error.
-    def delete_schedule(name)
-      request("DELETE", named_path(:schedules, name))
-    rescue NotFound
-      nil
-    end
+    def delete_schedule(name) = delete_path(named_path(:schedules, name))
 
     # Returns each worker's "name", "host", "pid", "queues" and number of "jobs".
     def workers

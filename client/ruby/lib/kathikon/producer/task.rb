@@ -42,10 +42,10 @@ module Kathikon
 
     class << self
       attr_reader :names # maps each task name to its HandlerOptions
-      attr_accessor :others # fallback lookup for other jobs, such as those of Active Job
+      attr_accessor :adapter # the Active Job adapter, if it is loaded, which finds the handlers of its jobs
 
       def included(owner) = owner.extend(Definition)
-      def find(attempt) = names[attempt.worker] || others&.call(attempt)
+      def find(attempt) = names[attempt.worker] || adapter&.find(attempt)
 
       # Returns a [queue, client] pair for each queue of each task. Internal to the package.
       def routes = names.values.flat_map { |task| task.routes.to_a }

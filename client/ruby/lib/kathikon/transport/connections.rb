@@ -6,10 +6,10 @@ require_relative "resolver"
 require_relative "silence"
 
 module Kathikon
-  # A pool of keep-alive connections to one node. It is thread-safe, and a forked process opens new
+  # The keep-alive connections to one node. They are thread-safe, and a forked process opens new
   # connections. All durations are in seconds.
   class Endpoint
-    IDLE_MAX = 256 # the pool keeps the connections that were in use at the same time, up to this number
+    IDLE_MAX = 256 # the connections that were in use at the same time are kept, up to this number
     IDLE_TIMEOUT = 30.0 # shorter than the idle timeouts of nodes and of most proxies
     FRESH_TIMEOUT = 2.0 # the idle timeout for an upload or a single node, whose try leaves no time to recover from a dead connection
     PROBE_TIMEOUT = 2.0
@@ -29,7 +29,8 @@ module Kathikon
       OpenSSLLoader.finish if @node.tls
       connection = check_plain_http(timer) if headers.key?("Authorization") && !@node.tls
       response = exchange(connection, serialize(method, target, headers, body), timer)
-      raise Unanswered, "the response (#{response.status_line}) did not come from a node" unless response.from_node
+      is_foreign = !response.from_node || (response.status == 404 && method != "HEAD" && !response.own_problem?) # it must not end a lease
+      raise Unanswered, "the response (#{response.status_line}) did not come from a node" if is_foreign
       @heard_at = Kathikon.now
       response
     end

@@ -3,14 +3,14 @@
 require "io/wait"
 require "json"
 require "socket"
+require_relative "../base/process_local"
+require_relative "../base/tls"
 
 module Kathikon
-  Node = Struct.new(:host, :port, :tls) do
-    def to_s = host.include?(":") ? "[#{host}]:#{port}" : "#{host}:#{port}"
-  end
-
   # An HTTP response. `address` is the Addrinfo that responded.
   class Response
+    DEPTH_MAX = 1000 # of its JSON
+
     attr_reader :head, :status, :cluster_id, :content_length, :chunked, :keep_alive
     attr_reader :from_node # whether the response has the API's content type; any other response comes from a proxy
     attr_accessor :body, :address
@@ -27,7 +27,8 @@ module Kathikon
       @from_node = head.match?(type)
     end
 
-    def content = body.empty? ? nil : JSON.parse(body, max_nesting: 1000)
+    def content = body.empty? ? nil : JSON.parse(body, max_nesting: DEPTH_MAX)
+    def own_problem? = body.b.match?(/"type"\s*:\s*"urn:kathikon:/)
     def status_line = head[/\A[ -~]{1,200}/]
     def retry_after = head[/\nRetry-After:[ \t]*(\d+)/i, 1].to_i
   end
@@ -36,20 +37,6 @@ module Kathikon
   class Unreached < StandardError; end
   # The node did not respond, or a proxy responded instead. The request may have taken effect.
   class Unanswered < StandardError; end
-
-  # Returns the time of the monotonic clock in seconds.
-  def self.now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
-
-  # Returns a number that changes in a forked process. Since Ruby 3.3, Process.pid alone does not change
-  # if a server such as uWSGI forks in C. Internal to the package.
-  def self.process_key = (Process.ppid << 32) | Process.pid
-
-  # Runs the block in a new thread and returns that thread. At the thread limit, runs the block at once and returns nil.
-  def self.in_thread(&work)
-    Thread.new(&work)
-  rescue ThreadError
-    work.call.then { nil }
-  end
 
   # An HTTP/1.1 connection, with or without TLS, for one request at a time. Net::HTTP takes several
   # times as much CPU per request, and cannot stop waiting when a node turns out to be silent.

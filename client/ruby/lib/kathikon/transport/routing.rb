@@ -13,6 +13,9 @@ module Kathikon
     attr_accessor :first, :id
     attr_accessor :named_by_task # true if a task names this cluster's client
 
+    # Gives the settings their Cluster unless they have one, and returns the settings.
+    def self.attach(settings) = settings.tap { settings.cluster ||= new(settings.nodes, settings.tls) }
+
     def initialize(nodes, tls_paths)
       tls = TLSFiles.new(tls_paths)
       @endpoints = nodes.uniq.map { |node| Endpoint.new(node, tls, self) }

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "../base/settings"
+require_relative "routing"
 
 module Kathikon
   JSON_DEPTH_MAX = 100 # the nesting limit of Ruby's JSON generator
@@ -76,7 +77,7 @@ module Kathikon
     end
 
     def initialize(settings, secret = settings.secret)
-      @settings, @secret, @for_test = settings, secret, Transport.test_nodes&.intersect?(settings.nodes)
+      @settings, @secret, @for_test = Cluster.attach(settings), secret, Transport.test_nodes&.intersect?(settings.nodes)
     end
 
     def settings = (Transport.override if follows_tests?) || @settings

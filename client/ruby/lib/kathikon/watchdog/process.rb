@@ -14,10 +14,10 @@ module Kathikon
     KILL_ROUNDS_MAX = 100
 
     # `pools` has the connection settings of each pool.
-    def initialize(parent, control_interval, pools)
+    def initialize(parent, pools)
       @parent, @buffer, @output = parent, +"", Thread::Queue.new
       @sessions = pools.each_with_index.map do |settings, index|
-        WatchedSession.new(parent, control_interval, settings) { |fields| @output << "#{JSON.generate({ pool: index, **fields })}\n" }
+        WatchedSession.new(parent, settings) { |fields| @output << "#{JSON.generate({ pool: index, **fields })}\n" }
       end
     end
 

@@ -1,13 +1,13 @@
 # frozen_string_literal: true
 
 require "rbconfig"
+require_relative "../base/logs"
 require_relative "../transport/transport"
 
 module Kathikon
   # The worker's handle on the watchdog process. It starts the process, and restarts the process if
   # it dies.
-  class WatchdogProcess
-    CONTROL_INTERVAL = 20.0 # seconds between polls for a control request
+  class Supervisor
     STARTS_MAX = 10 # consecutive starts without a message from the process
     # The command line omits the application's name, so that `pkill -f` aimed at the worker does not
     # match the watchdog.
@@ -29,7 +29,7 @@ module Kathikon
 
     # `pools` has the Settings of each pool.
     def initialize(pools)
-      @given, @lock, @unsent = [Process.pid, CONTROL_INTERVAL, pools.map { |settings| connection_of(settings) }], Mutex.new, {}
+      @given, @lock, @unsent = [Process.pid, pools.map { |settings| connection_of(settings) }], Mutex.new, {}
     end
 
     # Returns the watchdog's next message. Raises an Error of type "watchdog" if the process cannot
@@ -77,9 +77,8 @@ module Kathikon
     private
 
     def connection_of(settings)
-      files = settings.tls.values.map { |file| file && File.expand_path(file) }
-      url = settings.nodes.map { |node| "http#{"s" if node.tls}://#{node}" }.join(",")
-      { url: url, tls_ca: files[0], tls_cert: files[1], tls_key: files[2] }
+      files = %i[tls_ca tls_cert tls_key].zip(settings.tls.values.map { |file| file && File.expand_path(file) }).to_h
+      { url: settings.nodes.map { |node| "http#{"s" if node.tls}://#{node}" }.join(","), **files }
     end
 
     def flush(pipe)

@@ -9,18 +9,15 @@ module Kathikon
   # reply means that the worker is blocked. All durations are in seconds.
   class WatchedSession
     PAUSE = 0.5 # between checks on a suspended worker, and between tries of the crash report
-    HELPER_CHECK = 0.05 # between checks for a due heartbeat while another request is in flight
     REQUEST_TIMEOUT = 4.0 # longest timeout for a request
     BLOCKED_WARNING = 5.0 # warn when the worker has been blocked for this long
     BLOCKED_LIMIT = 600.0 # fail all jobs when the worker has been blocked for this long
     # How long to retry the crash report. Without it, the attempts fail when their leases expire.
     CRASH_REPORT_LIMIT = 60.0
 
-    # `control_interval` is the time between polls for a control request (quiet or stop).
     # The block sends a message to the pool.
-    def initialize(parent, control_interval, settings, &send)
-      @parent, @control_interval, @send, @worker, @sent_at, @polled_at = parent, control_interval, send, {}, 0.0, 0.0
-      @lock, @changed, @helper_errors = Mutex.new, ConditionVariable.new, []
+    def initialize(parent, settings, &send)
+      @parent, @send, @worker, @sent_at, @lock, @changed = parent, send, {}, 0.0, Mutex.new, ConditionVariable.new
       @transport = Transport.new(Settings.new(**settings, environment: {}), self)
     end
 
@@ -54,7 +51,7 @@ module Kathikon
     # Waits for a new state or for the time of the next heartbeat. Returns whether the worker is still alive.
     def await_change
       @lock.synchronize do
-        @changed.wait(@lock, (due - Kathikon.now).clamp(0.0, @control_interval)) unless @unread || @exited
+        @changed.wait(@lock, (due - Kathikon.now).clamp(0.0, 3600)) unless @unread || @exited
         receive_unread
         !@exited
       end
@@ -62,7 +59,7 @@ module Kathikon
 
     def receive_unread
       worker = @unread or return
-      @sent_at = @polled_at = Kathikon.now if worker["session"] != @worker["session"]
+      @sent_at = Kathikon.now if worker["session"] != @worker["session"]
       @transport.settings.cluster.id = worker["cluster"] if worker["cluster"] != @worker["cluster"]
       @worker, @unread, @awaiting_since, @warned = worker, nil, nil, false
     end
@@ -73,7 +70,7 @@ module Kathikon
       @send.call(fields)
     end
 
-    def due = @worker["session"] ? @sent_at + [@worker["every"], @control_interval].min : Float::INFINITY
+    def due = @worker["session"] ? @sent_at + @worker["every"] : Float::INFINITY
 
     def call(method, path, body = nil)
       shares = [@transport.settings.nodes.size, 2].min # one of several nodes gets only half of a call's time
@@ -81,48 +78,22 @@ module Kathikon
     end
 
     def heartbeat
-      @sent_at, session = Kathikon.now, "/v1/sessions/#{@worker["session"]}"
+      sent_at, session = (@sent_at = Kathikon.now), @worker["session"]
       @tried_at ||= @sent_at
-      jobs = call("POST", "#{session}/heartbeat")["jobs"] # first, because a poll would reopen an expired session
-      @renewed_at, @tried_at = @sent_at, nil
-      # After a stop request, a poll could reopen the session that the worker has just closed.
-      polls, id = @sent_at >= @polled_at + @control_interval && @wish != "stop", @worker["session"]
-      start_helper(@worker, @sent_at, jobs, polls) if !@helper&.alive? && (polls || @awaiting_since)
-      await_helper
-      problem = @helper_errors.shift || {}
-      return send_to_worker(problem) if problem[:over]
-      send_to_worker(at: @sent_at, jobs: jobs, wish: @wish, **problem) if id == @worker["session"]
+      jobs, wish = call("POST", "/v1/sessions/#{session}/heartbeat").values_at("jobs", "wish")
+      @renewed_at, @tried_at = sent_at, nil
+      @lock.synchronize { receive_unread }
+      blocked_for = @awaiting_since && (sent_at - @awaiting_since)
+      @helper = Kathikon.in_thread { enforce_limits(blocked_for, jobs) } if blocked_for && !@helper&.alive?
+      send_to_worker(at: sent_at, jobs: jobs, wish: wish) if session == @worker["session"]
     rescue NotFound, Conflict
-      send_to_worker(over: @worker["session"])
+      send_to_worker(over: session)
     rescue StandardError => e
       @sent_at = Kathikon.now - [0, @worker["every"] - 1].max # retry in one second
       send_to_worker(trouble: e.message)
     end
 
-    def start_helper(*arguments) = @helper = Kathikon.in_thread { follow_up(*arguments) }
-
-    # Waits until the helper thread ends or a heartbeat is due. A new job may have a shorter lease.
-    def await_helper
-      while @helper&.alive? && Kathikon.now < due
-        @helper.join(HELPER_CHECK)
-        @lock.synchronize { receive_unread }
-      end
-    end
-
-    # Sends the requests that follow a heartbeat. Runs in the helper thread, so that they cannot delay the next heartbeat.
-    def follow_up(worker, sent_at, jobs, polls)
-      if polls
-        response = call("PUT", "/v1/sessions/#{worker["session"]}", worker["who"])
-        return @helper_errors << { over: worker["session"] } if response["number"] != worker["number"]
-        @polled_at, @wish = sent_at, response["wish"]
-      end
-      @awaiting_since&.then { |since| enforce_limits(sent_at - since, jobs) }
-    rescue NotFound, Conflict
-      @helper_errors << { over: worker["session"] }
-    rescue StandardError => e
-      @helper_errors << { trouble: e.message }
-    end
-
+    # Fails the overdue jobs of a blocked worker. Runs in a helper thread, so that it cannot delay the next heartbeat.
     def enforce_limits(blocked_for, jobs)
       blocked = blocked_for >= BLOCKED_WARNING && jobs.any?
       warn "kathikon: a handler has blocked the worker for #{blocked_for.round} s; consider process: true" if blocked && !@warned
@@ -130,11 +101,12 @@ module Kathikon
       late = @worker["limits"].filter_map { |token, at| token if Kathikon.now >= at + 1 }
       fail_all(jobs.select { |job| late.include?(job["token"]) }, "time limit")
       fail_all(jobs, "the worker hangs") if blocked_for >= BLOCKED_LIMIT
+    rescue StandardError => e
+      warn "kathikon: the watchdog cannot fail the jobs of a blocked worker: #{e.message}"
     end
 
     def clean_up_after_worker
       @worker["groups"]&.each { |leader| Watchdog.kill_session(leader) }
-      @helper&.join # a late poll would reopen the session
       limit, session = Kathikon.now + CRASH_REPORT_LIMIT, "/v1/sessions/#{@worker["session"]}"
       return unless @worker["session"]
       begin

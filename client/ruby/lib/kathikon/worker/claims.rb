@@ -8,8 +8,8 @@ module Kathikon
     OPEN_MAX = 4 # the most claims that a pool keeps open
     NUMBERS_KEPT = 64 # the cluster remembers this many claim numbers of a session
 
-    # `extra` is true if other claims were open when this claim began. `undecodable` is the decoder's error.
-    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :undecodable, :retried) do
+    # `extra` is true if other claims were open when this claim began. `as_text` is true after an undecodable response.
+    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :as_text, :retried) do
       def wanted = slots + prefetch
     end
 
@@ -20,15 +20,11 @@ module Kathikon
       @limit, @backlog = 1, false # the limit on open claims grows while claims return jobs
     end
 
-    def can_start? = @open.size < @limit && !open_up_to?(@last + 1 - NUMBERS_KEPT) && @open.none?(&:undecodable)
+    def can_start? = @open.size < @limit && !open_up_to?(@last + 1 - NUMBERS_KEPT)
     def open_up_to?(number) = @open.any? && @open.first.number <= number
 
     # Returns the calling thread's claim, or nil.
     def own = @open.find { |claim| claim.thread.equal?(Thread.current) }
-
-    # Returns whether the claim's thread should recover the jobs of all open claims. A heartbeat cannot
-    # tell the jobs of an undecodable claim from those of a claim that is still in flight.
-    def recovers?(claim) = @open.first.equal?(claim) && @open.all?(&:undecodable)
 
     # Returns a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
     def start(session, free, prefetch)
@@ -45,7 +41,7 @@ module Kathikon
     def finish(claim, jobs)
       return false unless @open.delete(claim)
       @reserved -= claim.slots
-      @ample_prefetch = block_given? && yield
+      @ample_prefetch = yield
       @limit, @backlog = jobs.positive? && !@ample_prefetch ? [@limit + 1, @most].min : 1, jobs >= claim.slots
       true
     end

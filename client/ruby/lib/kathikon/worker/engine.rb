@@ -8,15 +8,9 @@ module Kathikon
   # One run of a worker. It starts and stops the worker's pools together, and owns what they share: the
   # watchdog process and the health file. All durations are in seconds.
   class Engine
-    PAUSE, PAUSE_MAX = 0.1, 5.0 # delay after a failed iteration; doubles up to the maximum
+    RUNNING = {} # maps each engine that has not ended to its process id
 
-    @registry, @registry_lock = {}, Mutex.new # maps each engine that has not ended to its process id
-
-    class << self
-      def running = @registry_lock.synchronize { @registry.select { |_, pid| pid == Process.pid }.keys }
-      def register(engine) = @registry_lock.synchronize { @registry[engine] = Process.pid }
-      def unregister(engine) = @registry_lock.synchronize { @registry.delete(engine) }
-    end
+    def self.running = RUNNING.to_a.filter_map { |engine, pid| engine if pid == Process.pid }
 
     attr_reader :error # the error that made the worker stop, if any
     attr_reader :worker, :embedded, :watchdog, :pools
@@ -25,16 +19,16 @@ module Kathikon
     def initialize(worker, embedded)
       @worker, @embedded, @finished = worker, embedded, Thread::Queue.new
       @stalls = [] # the causes for which the worker claims no jobs
-      @lock, @assigned = Mutex.new, {} # the queues of each PoolPlan that has opened a session
+      @lock, @assigned = Mutex.new, {} # the queues of each Plan that has opened a session
       @health = worker.health_file && HealthFile.new(worker.health_file)
-      @watchdog = WatchdogProcess.new(worker.plans.map { |plan| plan.client.transport.settings })
+      @watchdog = Supervisor.new(worker.plans.map { |plan| plan.client.transport.settings })
       warnings = Hash.new { |all, client| all[client] = Warnings.new }
       @pools = worker.plans.each_with_index.map { |plan, index| Pool.new(self, plan, index, warnings[plan.client]) }
-      Engine.register(self)
+      RUNNING[self] = Process.pid
     end
 
     def run
-      listener = Thread.new { forever(->(error) { stall(:watchdog, error) }) { listen } }
+      listener = Thread.new { forever(->(error) { stall(:watchdog, error) }, method(:listen)) }
       threads = @pools.map { |pool| Thread.new { pool.run } }
       threads.each { |thread| report_health until thread.join(@health && HealthFile::INTERVAL) }
       listener.kill.join(Pool::EXIT_TIMEOUT)
@@ -42,7 +36,7 @@ module Kathikon
       Kathikon.log(:info, "stopped; #{threads.sum(&:value)} jobs requeued")
     ensure
       @health&.remove
-      Engine.unregister(self)
+      RUNNING.delete(self)
       @finished.close
     end
 
@@ -62,7 +56,7 @@ module Kathikon
     def assign(plan)
       @lock.synchronize do
         queues = plan.exclusive_queues
-        @assigned[plan] ||= queues - @assigned.select { |other, theirs| theirs.intersect?(queues) && PoolPlan.equivalent?(plan.client, other.client) }
+        @assigned[plan] ||= queues - @assigned.select { |other, theirs| theirs.intersect?(queues) && Plan.equivalent?(plan.client, other.client) }
                                               .values.flatten
         queues - @assigned[plan]
       end
@@ -77,7 +71,7 @@ module Kathikon
     # Stalls the worker while more of a pool's handlers have outlasted their time limit than the worker has slots.
     def check_hung
       @lock.synchronize do
-        hung = @pools.map(&:hung).max
+        hung = @pools.map { |pool| pool.slots.hung.size }.max
         next resume(:handlers) if hung <= @worker.plans.sum(&:concurrency)
         stall(:handlers, Error.new("#{hung} handlers are still running after their time limit"))
       end
@@ -87,18 +81,11 @@ module Kathikon
 
     def notify_error(error, attempt = nil) = Thread.new { @worker.notify_error(error, attempt) } # the callback may be slow
 
-    # Calls the block in an endless loop. It backs off after any exception, so a failure neither ends the
+    # Calls `step` in an endless loop. It backs off after any exception, so a failure neither ends the
     # loop nor makes it spin. `on_error` receives each Kathikon::Error, and returns :refused for the longest pause.
-    def forever(on_error)
-      pause = PAUSE
-      loop do
-        yield
-        pause = PAUSE
-      rescue Exception => e
-        pause = PAUSE_MAX if (e.is_a?(Error) ? on_error.call(e) : report_bug(e)) == :refused
-        sleep(pause)
-        pause = [2 * pause, PAUSE_MAX].min
-      end
+    def forever(on_error, step)
+      handle = ->(error) { error.is_a?(Error) ? on_error.call(error) : report_bug(error) }
+      loop { Retries.with_backoff(handle) { step.call } }
     end
 
     private

@@ -1,21 +1,20 @@
 # frozen_string_literal: true
 
 module Kathikon
-  # The thread pool that runs a worker's jobs, at most `size` at once and in the order of their arrival.
+  # The threads that run a pool's jobs, at most `size` at once and in the order of their arrival.
   #
   # Waking a thread costs more than a short job. So only one thread is woken at a time, and that thread
   # wakes the next one if more jobs are waiting.
   #
   # Each job starts without thread-local state, as it would in a new thread. A thread in which a job
   # has left such state is not reused.
-  class Slots
+  class Executors
     NO_STORAGE = {}.freeze
 
     # The block runs a job. `on_free` is called before and after a job if a slot is then free.
     def initialize(size, on_free, &work)
       @size, @on_free, @work, @lock, @wakeup = size, on_free, work, Mutex.new, ConditionVariable.new
-      @waiting, @threads, @running, @idle, @waking, @pid, @storage = [], {}, 0, 0, false, Process.pid, fiber_storage
-      @reserved = 0
+      @waiting, @threads, @running, @idle, @reserved, @waking, @pid, @storage = [], {}, 0, 0, 0, false, Process.pid, fiber_storage
     end
 
     # Returns the number of free slots, or 0 while any job has not started. Short jobs finish as soon

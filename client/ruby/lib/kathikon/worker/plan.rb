@@ -5,7 +5,7 @@ require_relative "claim_queues"
 module Kathikon
   # The client, queues and slots of one of a worker's pools. For each client, a queue with its own
   # concurrency gets a separate pool, and all other queues share one.
-  class PoolPlan
+  class Plan
     CONCURRENCY = 4 # the default
     POOLS_MAX = 64
 

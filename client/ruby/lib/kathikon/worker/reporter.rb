@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "../base/retries"
 require_relative "../handler/outcome"
 
 module Kathikon
@@ -11,7 +12,6 @@ module Kathikon
     SHARED_VERBS = %w[complete release].freeze
     TIMEOUT = 8.0 # for each request; one of several nodes gets half
     UPLOAD_TIMEOUT_MAX = 64.0
-    PAUSE, PAUSE_MAX = 0.1, 5.0 # delay before a request is repeated; doubles up to the maximum
 
     Report = Struct.new(:attempt, :verb, :fields)
 
@@ -43,7 +43,7 @@ module Kathikon
     # Sends one job's outcome and retries until a node responds. If the cluster rejects the outcome as
     # invalid, sends a simpler one: a completion with the marker and then without a result, or else a failure.
     def report(id, token, verb, fields, refused: false)
-      retrying("job #{id}", Kathikon.method(:resend?)) do
+      retrying("job #{id}", Retries.method(:resend?)) do
         @transport.call("POST", "/v1/jobs/#{id}/#{verb}", { token: token, **fields.except(:dropped) }, timeout: TIMEOUT)
       end
     rescue StandardError => e
@@ -132,20 +132,17 @@ module Kathikon
 
     # Gives a waiting job another queue or priority, which the cluster does not allow while the job runs.
     def change(id, fields)
-      retrying("job #{id}", Kathikon.method(:transient?)) { @transport.call("PATCH", "/v1/jobs/#{id}", fields, timeout: TIMEOUT) }
+      retrying("job #{id}", Retries.method(:transient?)) { @transport.call("PATCH", "/v1/jobs/#{id}", fields, timeout: TIMEOUT) }
     rescue StandardError => e
       Kathikon.log(:warn, "job #{id} keeps its queue and priority: #{e.message}")
     end
 
     # Calls the block until it succeeds or raises an error that is not `temporary`.
-    def retrying(subject, temporary, pause = PAUSE)
-      yield
-    rescue StandardError => e
-      raise if @closed || !temporary.call(e)
-      @warnings.log(:report, 5, "#{subject}: cannot report the outcome yet: #{e.message}")
-      sleep(pause)
-      pause = [2 * pause, PAUSE_MAX].min
-      retry
+    def retrying(subject, temporary, &request)
+      Retries.with_backoff(lambda do |error|
+        raise error if @closed || !error.is_a?(StandardError) || !temporary.call(error)
+        @warnings.log(:report, 5, "#{subject}: cannot report the outcome yet: #{error.message}")
+      end, &request)
     end
 
     def log_outcome(attempt, verb, fields)

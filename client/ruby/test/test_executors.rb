@@ -4,9 +4,9 @@ require "kathikon/worker"
 require "minitest/autorun"
 require_relative "replace"
 
-# Tests the worker's thread pool, and how many jobs the worker prefetches for it.
-class SlotsTest < Minitest::Test
-  def slots(size, on_free = -> {}) = @slots = Kathikon::Slots.new(size, on_free, &:call)
+# Tests the threads that run handlers, and how many jobs the worker prefetches for them.
+class ExecutorsTest < Minitest::Test
+  def slots(size, on_free = -> {}) = @slots = Kathikon::Executors.new(size, on_free, &:call)
   def teardown = @slots&.close
 
   def test_blocked_jobs_fill_every_slot_and_the_others_wait
