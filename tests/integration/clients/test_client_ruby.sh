@@ -42,14 +42,15 @@ pages() {
     uses_sandbox ruby -w "$root/tests/integration/clients/ruby/sandboxed.rb"
 }
 
-# Two builds give the same bytes, and what they hold runs without this tree.
+# Two builds give the same bytes. The installed gem runs a job, and starts a watchdog process, without this tree.
 gem() {
   export SOURCE_DATE_EPOCH=1 HOME=$scratch/home GEM_HOME=$scratch/gems
   unset RUBYLIB
   cd "$package" && command gem build -o "$scratch/one.gem" kathikon.gemspec && command gem build -o "$scratch/two.gem" kathikon.gemspec &&
     cmp "$scratch/one.gem" "$scratch/two.gem" && command gem install --norc --local --no-document "$scratch/one.gem" &&
     cd "$scratch" && "$GEM_HOME/bin/kathikon-ruby" --help | grep -q concurrency &&
-    [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ]
+    [ "$(ruby -e 'require "kathikon"; puts Kathikon::VERSION')" = "${version/\~/.}" ] &&
+    cp "$root/tests/integration/clients/ruby/installed.rb" . && unless_hung ruby -w installed.rb
 }
 
 # Debian has Bundler as a library, but names its program after the Ruby version.
