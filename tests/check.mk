@@ -291,7 +291,7 @@ $(call passed,libfuzzer): $(B)/tests/fuzz/fuzz_apply $(call texts,tests/fuzz/cor
 
 LINT_FIRST  := $(addprefix lint/,layers banned libraft markdown)
 LINT_BINARY := $(addprefix lint/,symbols circles binary)
-LINT_FAST   := $(LINT_FIRST) $(LINT_BINARY) $(addprefix lint/,areas slow cases commands size plants man pages calls)
+LINT_FAST   := $(LINT_FIRST) $(LINT_BINARY) $(addprefix lint/,packages areas slow cases commands size plants man pages calls)
 LINT_COSTLY := $(addprefix lint/,analyzer cppcheck scripts python elixir golang ruby javascript typescript checkjs format phrases spelling \
   headers asserts)
 $(B)/logs/lint/%.log: FORCE | $(PUBLIC) $(BUILD)/libraft.ok

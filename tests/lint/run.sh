@@ -22,7 +22,7 @@ cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
 only=${KTH_LINT_FILES:-} # The files to check, one per line. `make check-changed` sets this variable.
 
-all_checks='format layers headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts cppcheck analyzer'
+all_checks='format layers packages headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts cppcheck analyzer'
 
 # Prints the project's files that match the given find arguments, one per line. A check that compares files with each other
 # clears `only`.
@@ -124,6 +124,13 @@ format() {
 layers() {
   local only=
   c_files | each awk -f tests/lint/layers.awk tests/lint/layers.txt
+}
+
+# The language packages have layers too.
+packages() {
+  local only=
+  files -path './client/python/kathikon/*.py' -o -path './client/javascript/lib/*.js' -o -path './client/ruby/lib/kathikon/*.rb' \
+    -o -path './client/elixir/lib/*.ex' | each /usr/bin/python3 -B tests/lint/packages.py
 }
 
 # Every header must compile alone and tolerate double inclusion. Public headers must also compile as C++.

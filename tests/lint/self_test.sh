@@ -162,6 +162,22 @@ fault layers 'a directory without a layer' "mkdir node/new; add node/new/a.c ''"
 fault layers 'a cycle in the list of layers' \
   "sed -i 's|^raft_fsm/base$|& rpc/wire|' tests/lint/layers.txt" 'rpc/wire must be listed before raft_fsm/base'
 fault layers 'an overfull directory' "for n in {1..33}; do add rpc/wire/\$n.h ''; done" 'rpc/wire has more than 32 source files'
+# shellcheck disable=SC2317 # The faults call this function.
+put() { # Creates a file of a language package.
+  mkdir -p "client/${1%/*}" && add "client/$1" "$2"
+}
+fault packages 'a Python import from a later layer' \
+  "put python/kathikon/_base/a.py 'def f():\n    from .._worker import pool'" 'a.py:2: base may not use client/python/kathikon/_worker/pool'
+fault packages 'a Python import from outside the layers' "put python/kathikon/_worker/a.py 'import kathikon.testing'" 'worker may not use'
+fault packages 'a JavaScript import from a later layer' \
+  "put javascript/lib/handler/a.js 'import {\n  b,\n} from \"../producer/b.js\";'" 'handler may not use client/javascript/lib/producer/b.js'
+fault packages 'a Ruby import from a later layer' \
+  "put ruby/lib/kathikon/watchdog/a.rb 'require_relative \"../worker/b\"'" 'watchdog may not use client/ruby/lib/kathikon/worker/b.rb'
+fault packages 'a Ruby constant from a later layer' \
+  "put ruby/lib/kathikon/worker/b.rb 'module Kathikon\n  class Pool; end\nend'; put ruby/lib/kathikon/base/a.rb 'Pool::TICK'" 'base may not use'
+fault packages 'an Elixir call to a later layer' \
+  "put elixir/lib/kathikon/worker/b.ex 'defmodule Kathikon.Pool do\nend'; put elixir/lib/kathikon/transport/a.ex 'alias Kathikon.{A, Pool}\nPool.run()'" \
+  'a.ex:2: transport may not use client/elixir/lib/kathikon/worker/b.ex'
 fault headers 'a header that needs another' "add rpc/wire/a.h 'uint8_t wire_version(void);'" 'uint8_t'
 fault headers 'a header without a guard' "add rpc/wire/a.h 'struct frame { int length; };'" 'redefinition'
 fault headers 'a public header that is not valid C++' \
