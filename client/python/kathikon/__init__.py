@@ -9,23 +9,8 @@ from ._producer.selection import WAITING, BulkResult, Selection
 from ._producer.spool import Spool
 from ._producer.task import Task, task
 from ._worker.worker import Worker, stop_workers
-from .errors import (
-    Conflict,
-    Discard,
-    Error,
-    Full,
-    Invalid,
-    JobFailed,
-    NotFound,
-    OutcomeUnknown,
-    Refused,
-    ResultDropped,
-    ResultsGone,
-    Retry,
-    Snooze,
-    Stopped,
-    Unavailable,
-)
+from .errors import (Conflict, Discard, Error, Full, Invalid, JobFailed, NotFound, OutcomeUnknown, Refused, ResultDropped, ResultsGone, Retry,
+                     Snooze, Stopped, Unavailable)
 
 __version__ = "0.11.0.dev0"
 

@@ -202,7 +202,7 @@ class FinalFailureTest(Case):
         self.assertEqual(worker._engine.pools[0].slots.free(), 2)
 
 
-class KeeperTest(Case):
+class WatchdogTest(Case):
     def test_where_no_second_process_can_be_had_leases_are_renewed_all_the_same(self):
         with mock.patch.object(sys, "executable", "/bin/false"), self.assertLogs("kathikon", "WARNING") as logged:
             with Worker(self.client, ["python"]):

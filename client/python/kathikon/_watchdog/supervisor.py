@@ -32,18 +32,15 @@ class Supervisor:
         self._from: asyncio.ReadTransport | None = None
         self._lines: asyncio.StreamReader | None = None
 
-    async def receive(self) -> dict[str, Any]:
+    async def receive(self) -> Any:
         """Return the watchdog's next message, starting the watchdog if necessary."""
-        if self._lines is None:
-            return await self._start()
-        line = await self._lines.readline()
-        if not line:
+        if self._lines is not None:
+            if line := await self._lines.readline():
+                return json.loads(line)
             log.warning("the watchdog process exited; restarting it")
             self.close()
             await asyncio.sleep(0.1)
-            return await self._start()
-        message: dict[str, Any] = json.loads(line)
-        return message
+        return await self._start()
 
     def send(self, fields: dict[str, Any]) -> None:
         if self._to is not None and not self._to.is_closing():
@@ -59,7 +56,7 @@ class Supervisor:
             self._process.kill()
             self._process.wait()
 
-    async def _start(self) -> dict[str, Any]:
+    async def _start(self) -> Any:
         if not self._in_thread:
             try:
                 return await self._start_process()
@@ -78,7 +75,7 @@ class Supervisor:
         threading.Thread(target=run, name="kathikon watchdog", daemon=True).start()
         return await self._connect(open(ours, "wb", 0), open(ours_from, "rb", 0))
 
-    async def _start_process(self) -> dict[str, Any]:
+    async def _start_process(self) -> Any:
         nodes = [[[node.host, node.port, node.tls] for node in pool.nodes] for pool in self._pools]
         text = program(os.getpid(), list(zip(nodes, self._tls_files)))
         self._process = subprocess.Popen(
@@ -89,7 +86,7 @@ class Supervisor:
         async with asyncio.timeout(START_TIMEOUT):
             return await self._connect(self._process.stdin, self._process.stdout, text)
 
-    async def _connect(self, to: IO[bytes], source: IO[bytes], text: bytes = b"") -> dict[str, Any]:
+    async def _connect(self, to: IO[bytes], source: IO[bytes], text: bytes = b"") -> Any:
         loop = asyncio.get_running_loop()
         lines = self._lines = asyncio.StreamReader(limit=1 << 26)
         try:
@@ -99,5 +96,4 @@ class Supervisor:
             raise
         self._to, _ = await loop.connect_write_pipe(asyncio.BaseProtocol, to)
         self._to.write(text)
-        first: dict[str, Any] = json.loads(await lines.readline())
-        return first
+        return json.loads(await lines.readline())

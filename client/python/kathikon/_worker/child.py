@@ -119,9 +119,8 @@ class Runner:
             raise getattr(errors, kind)(*about)
         return reply["value"]
 
-    async def _pages(self, attempt: Attempt, on_loop: bool, cursor: str | None) -> dict[str, Any]:
-        page: dict[str, Any] = self._call(attempt, "before", cursor)
-        return page
+    async def _pages(self, attempt: Attempt, on_loop: bool, cursor: str | None) -> Any:
+        return self._call(attempt, "before", cursor)
 
 
 class WorkerStore:
