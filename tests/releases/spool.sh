@@ -20,7 +20,8 @@ spool_python() {
   PYTHONPATH=$root/client/python /usr/bin/python3 -B - "$1" <<'PYTHON'
 import sys
 from datetime import datetime, timezone
-from kathikon import Client, NewJob, Options, Spool, trace
+from kathikon import Client, NewJob, Options, Spool
+from kathikon._handler import trace
 
 trace.here = lambda: "00-python"
 client = Client(spool=sys.argv[1], timeout=0.2)

@@ -17,7 +17,8 @@ spool() {
   PYTHONPATH=$root/client/python /usr/bin/python3 -B - "$trace" "$1" <<'PYTHON'
 import json
 import sys
-from kathikon import NewJob, Spool, trace
+from kathikon import NewJob, Spool
+from kathikon._handler import trace
 
 trace.here = lambda: sys.argv[1]
 print(Spool("spool").enqueue(NewJob("w", {}).with_options(**json.loads(sys.argv[2]))))
