@@ -193,6 +193,8 @@ bool value_id(const char *option, const char *text, struct kth_id *id_out);
  * the outputs unchanged if the environment has no lease token. Prints an error and returns false if
  * a value is invalid. */
 bool value_member_lease(struct kth_id *member_out, uint64_t *token_out);
+/* Parses the value of --throttle. */
+bool value_throttle(const char *text, enum kth_throttle *throttle_out);
 /* The job state names that value_state() accepts. */
 #define CLI_STATES "scheduled|available|executing|retryable|completed|cancelled|discarded"
 bool value_state(const char *option, const char *text, int *state_out);

@@ -69,6 +69,7 @@
     HEADING("workers and relays") \
     X(workers_quiet)              \
     X(workers_stop)               \
+    X(snooze)                     \
     X(relay)                      \
     HEADING("access control")     \
     X(users)                      \

@@ -32,6 +32,7 @@ static const char *const examples[] = {
     "events --follow --from now --state discarded",
     "before \"$KATHIKON_JOB_ID\" --json",
     "checkpoint \"$KATHIKON_JOB_ID\" --save progress.json",
+    "snooze 20s --throttle queue --reason 'HTTP 429'",
     "jobs --queue mail --state executing",
     "jobs --queue mail --state completed --tag order-4711",
     "jobs --batch 7f2c4acf5e77819aa5e025f250779b6a",

@@ -144,3 +144,14 @@ bool value_member_lease(struct kth_id *member_out, uint64_t *token_out)
     return value_id("KATHIKON_JOB_ID", id, member_out) &&
            value_number("KATHIKON_TOKEN", token, 1, UINT64_MAX, token_out);
 }
+
+bool value_throttle(const char *text, enum kth_throttle *throttle_out)
+{
+    bool is_queue = strcmp(text, "queue") == 0;
+    if (!is_queue && strcmp(text, "group") != 0) {
+        cli_message("--throttle: expected queue or group, got '%s'", text);
+        return false;
+    }
+    *throttle_out = is_queue ? KTH_THROTTLE_QUEUE : KTH_THROTTLE_GROUP;
+    return true;
+}

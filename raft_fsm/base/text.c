@@ -157,3 +157,20 @@ bool text_contains_nocase(struct slice bytes, struct slice part)
     }
     return false;
 }
+
+struct slice text_make_printable(struct slice text, uint8_t *memory, size_t size)
+{
+    size_t used = 0;
+    while (used < text.size) {
+        const uint8_t *from = text.data + used;
+        size_t length = text_utf8_char_size(slice_of(from, text.size - used));
+        if (length == 0 || *from < 0x20 || *from == 0x7f) {
+            from = (const uint8_t *)(length == 0 ? "?" : " ");
+            length = 1;
+        }
+        if (length > size - used) break;
+        memcpy(memory + used, from, length);
+        used += length;
+    }
+    return slice_of(memory, used);
+}

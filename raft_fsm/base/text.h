@@ -30,6 +30,10 @@ bool text_is_printable_utf8(struct slice text);
  * a UTF-8 character. */
 size_t text_cut(struct slice text, size_t size_max);
 
+/* Copies as much of @text as fits in @size bytes to @memory, and returns the copy. A control
+ * character becomes a space, and a malformed byte a question mark. */
+struct slice text_make_printable(struct slice text, uint8_t *memory, size_t size);
+
 /* Returns true if @bytes contains @part, ignoring the case of ASCII and Latin-1 letters. Both are
  * UTF-8, and @part must not exceed 255 bytes. */
 bool text_contains_nocase(struct slice bytes, struct slice part);

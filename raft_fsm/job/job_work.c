@@ -67,11 +67,13 @@ const char *job_work_error(const struct job *job)
     if (!work_read(blob_slice(job->result), &work) || work.checkpoint.size > KTH_CHECKPOINT_MAX) {
         return "the checkpoint of a job is damaged";
     }
-    if (job->state == KTH_JOB_EXECUTING) {
-        bool is_valid = work.progress.size == 0 || progress_is_valid(work.progress);
-        return is_valid ? NULL : "the progress of a job is damaged";
+    if (work.progress.size > 0 && !progress_is_valid(work.progress)) {
+        return "the progress of a job is damaged";
     }
-    if (work.progress.size > 0) return "a job has a result without being completed";
+    if (job->state == KTH_JOB_EXECUTING) return NULL;
+    if (work.progress.size > 0 && job->end != JOB_END_SNOOZE) {
+        return "a job has a result without being completed";
+    }
     if (work.number != 0) return "a checkpoint has a number without a lease";
     return job->state == JOB_GONE && job->result != NULL ? "a removed job has a checkpoint" : NULL;
 }

@@ -15,7 +15,8 @@
 struct job_work {
     struct slice checkpoint; /* Outlives the lease. */
     uint64_t number;         /* The number of the current lease's last save, or 0. */
-    struct slice progress;   /* Empty unless the current lease has reported progress. */
+    /* What the current lease has reported. After a snooze, the note is the snooze's reason. */
+    struct slice progress;
 };
 
 /* What a checkpoint adds to the blob besides its own bytes. */

@@ -3240,6 +3240,13 @@ components:
         token: {$ref: '#/components/schemas/Token'}
         delay_ms: {type: integer, format: int64, minimum: 1, maximum: 315360000000}
         reset_attempts: {type: boolean, description: Gives the job all its attempts back}
+        throttle:
+          type: string
+          enum: [none, group, queue]
+          description: >-
+            The job's group or queue starts no job during the delay, for one second to one hour, and the job waits as `retryable`.
+            A job's fourth throttle in a row affects no other job. Ignored below feature level 10, like `reason`
+        reason: {type: string, description: 'Explains the job until its next claim, as its progress note. Truncated to 255 bytes'}
     Release:
       type: object
       required: [token]

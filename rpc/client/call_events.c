@@ -390,6 +390,14 @@ static void on_call_error(struct call_engine *calls, struct call *call,
         /* A node that knows no leader may be partitioned. */
         move = error->leader_id == 0 && has_other_node(calls);
         break;
+    case KTH_ERR_VERSION:
+        /* An outcome is never rejected for what an older cluster cannot store. */
+        if (command_simplify_snooze(&call->command)) {
+            open_calls_return(&calls->open, call, now_ms);
+        } else {
+            finish_rejected(calls, call, error->status, error->text);
+        }
+        return;
     case KTH_OK:
     case KTH_ERR_BUSY:
     case KTH_ERR_LIMIT:
@@ -402,7 +410,6 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     case KTH_ERR_STATE:
     case KTH_ERR_EXECUTING:
     case KTH_ERR_NOSPACE:
-    case KTH_ERR_VERSION:
     case KTH_ERR_TOO_LARGE:
     case KTH_ERR_MISUSE:
     case KTH_ERR_CORRUPT:

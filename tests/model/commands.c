@@ -404,7 +404,12 @@ static void put_leased_verb(struct commands *commands, const struct model *model
     case 4: command_encode_checkpoint(to, &save); break;
     case 3: command_encode_progress(to, &progress); break;
     case 0:
-        (save.number < 4 ? command_encode_snooze : command_encode_snooze_reset)(to, &snooze);
+        snooze.resets_attempts = save.number >= 4;
+        if (percent(commands, model->level >= 10 ? 60 : 5)) {
+            snooze.throttle = (uint8_t)below(commands, 3);
+            snooze.reason = progress.note;
+        }
+        command_encode_whole_snooze(to, &snooze);
         break;
     case 1: command_encode_release(to, &release); break;
     default:
@@ -487,7 +492,7 @@ static void put_attributes(struct commands *commands, const struct model *model,
     struct command_queue_attributes set = {.queue = some_queue(commands),
                                            .parts = (uint8_t)below(commands, ATTRIBUTES_ALL + 1)};
     struct queue_attributes wanted = {
-        .waiting_max = percent(commands, 30) ? (uint32_t)below(commands, 12) : 0,
+        .waiting_max = percent(commands, 30) ? (uint32_t)below(commands, 26) : 0,
         .data = some_bytes(commands, 2),
     };
     if (percent(commands, 70)) {
@@ -547,6 +552,7 @@ static void put_queue(struct commands *commands, struct buffer *to)
             set.mask = KTH_QUEUE_PAUSED | KTH_QUEUE_EXECUTING_MAX | KTH_QUEUE_RATE;
             set.settings = (struct kth_queue_settings){.paused = 0};
         }
+        if (percent(commands, 10)) set.mask = KTH_QUEUE_PAUSED;
         if (percent(commands, 1)) set.mask = 0;
         command_encode_queue_set(to, &set);
         break;

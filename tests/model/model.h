@@ -28,6 +28,7 @@ struct model_group {
     uint16_t priority;
     uint32_t executing;
     uint64_t full_us;
+    uint64_t throttled_until_ms;
 };
 
 /* The classes of finished jobs, in the order of their eviction. */
@@ -75,6 +76,7 @@ struct model_job {
     struct model_group *group; /* While the job is claimable, executing or the holder, else NULL. */
     bool is_hidden;            /* The consumer has changed the visibility timeout of this lease. */
     bool holds;                /* The job is the holder of its group. */
+    bool goes_first;           /* The job is a due retry that passes its group's other jobs. */
     struct model_kept kept;
     unsigned crashes;      /* How many of the last errors were crashes. */
     uint64_t postponed_ms; /* When a claim first postponed the retryable job, or 0. */
@@ -111,8 +113,10 @@ struct model_queue {
     uint64_t served;
     uint64_t ungrouped_turn;
     uint64_t closed_until_ms;
-    uint64_t expiry_ms;        /* When the queue may expire if it stays idle; 0 if unknown. */
-    struct pause_result pause; /* since_ms 0: nobody has said who paused it */
+    uint64_t throttled_until_ms; /* 0 once a tick or a resume has ended the throttle. */
+    unsigned scarce_starts;      /* Consecutive starts that found the rate scarce. */
+    uint64_t expiry_ms;          /* When the queue may expire if it stays idle; 0 if unknown. */
+    struct pause_result pause;   /* since_ms 0: nobody has said who paused it */
     struct queue_attributes attributes;
     /* Name of the expired queue, which keeps its slot while events refer to it. */
     struct slice lapsed_name;

@@ -1,5 +1,6 @@
 /* model_attributes.c - The model's queue attributes: dead-letter rules and limits on waiting jobs. */
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
 #include "tests/model/model_parts.h"
 
 static struct queue_attributes merged(struct model *model, struct queue_attributes old,
@@ -64,14 +65,36 @@ void model_queue_attributes(struct model *model, const struct command_queue_attr
     result_end(results, begin);
 }
 
-bool model_queue_is_full(const struct model *model, struct slice name)
+/* Returns the jobs that count against the share of the group of @spec, which are none without a group. */
+static unsigned share_used(const struct model *model, const struct job_spec *spec)
 {
+    struct job_group rules;
+    struct job_after after;
+    unsigned used = 0;
+    if (!job_group_find(spec->options, &rules)) return 0;
+    for (unsigned i = 0; i < model->job_count; i++) {
+        const struct model_job *job = model->jobs[i];
+        used += job->group != NULL && model_claimable(job) &&
+                slice_equal(job->group->queue, spec->queue) &&
+                slice_equal(job->group->key, rules.key);
+    }
+    bool is_delayed = spec->schedule_in_ms != 0 || spec->schedule_at_ms > model->wall_ms ||
+                      job_after_find(spec->options, &after);
+    return used + (is_delayed ? model_queue_jobs(model, spec->queue, KTH_JOB_SCHEDULED) : 0);
+}
+
+bool model_queue_is_full(const struct model *model, const struct job_spec *spec)
+{
+    const struct slice name = spec->queue;
     const struct model_queue *queue = model_queue_find(model, name);
     if (queue == NULL || queue->attributes.waiting_max == 0) return false;
     unsigned waiting = model_queue_jobs(model, name, KTH_JOB_SCHEDULED) +
                        model_queue_jobs(model, name, KTH_JOB_AVAILABLE) +
                        model_queue_jobs(model, name, KTH_JOB_RETRYABLE);
-    return waiting >= queue->attributes.waiting_max;
+    if (waiting >= queue->attributes.waiting_max) return true;
+    unsigned places = queue->attributes.waiting_max - waiting;
+    return model->level >= 10 && 20 * (uint64_t)places <= queue->attributes.waiting_max &&
+           share_used(model, spec) >= places;
 }
 
 void model_set_option(struct model *model, struct model_job *job, enum job_option set,

@@ -31,6 +31,11 @@ static uint32_t count_jobs(const struct model *model, const struct model_group *
     return count;
 }
 
+static bool is_ahead(const struct model_job *job, const struct model_job *other)
+{
+    return job->goes_first != other->goes_first ? job->goes_first : job->order < other->order;
+}
+
 static struct model_job *first_job(const struct model *model, const struct model_group *group)
 {
     struct model_job *first = NULL;
@@ -42,7 +47,7 @@ static struct model_job *first_job(const struct model *model, const struct model
         if (!model_claimable(job)) continue;
         uint32_t priority = rules_of(job).ordered ? 0 : job->view.priority;
         if (first == NULL || priority > first_priority ||
-            (priority == first_priority && job->order < first->order)) {
+            (priority == first_priority && is_ahead(job, first))) {
             first = job;
             first_priority = priority;
         }
@@ -89,8 +94,8 @@ static enum group_block block_of(const struct model *model, const struct model_j
     return rules.limit != 0 && executing >= rules.limit ? GROUP_BLOCK_LIMIT : GROUP_BLOCK_NONE;
 }
 
-/* Returns when the group's first job may start, or when the group disappears if it has no jobs. */
-static uint64_t due_ms(const struct model *model, const struct model_group *group)
+/* Like due_ms(), but ignores a throttle. */
+static uint64_t rules_due_ms(const struct model *model, const struct model_group *group)
 {
     const struct model_job *first = first_job(model, group);
     if (first == NULL) {
@@ -101,6 +106,13 @@ static uint64_t due_ms(const struct model *model, const struct model_group *grou
     if (rules.rate_count == 0) return 0;
     uint64_t ahead_us = (rules.rate_count - 1) * step_us(&rules);
     return group->full_us <= ahead_us ? 0 : (group->full_us - ahead_us + 999) / 1000;
+}
+
+/* Returns when the group's first job may start, or when the group disappears if it has no jobs. */
+static uint64_t due_ms(const struct model *model, const struct model_group *group)
+{
+    uint64_t due = rules_due_ms(model, group);
+    return due > group->throttled_until_ms ? due : group->throttled_until_ms;
 }
 
 void model_group_settle(struct model *model, struct model_group *group)
@@ -167,6 +179,9 @@ void model_group_moved(struct model *model, struct model_job *job)
     bool starts = job->view.state == KTH_JOB_EXECUTING;
     bool leaves = before != NULL && !slice_equal(before->queue, model_slice(job->view.queue));
     if (job->view.state >= KTH_JOB_COMPLETED) job->holds = false;
+    job->goes_first = model->level >= 10 && job->view.state == KTH_JOB_RETRYABLE &&
+                      !rules.ordered && job->crashes < 2 &&
+                      (job->verb != VERB_SNOOZE || model_may_throttle(job));
     bool counts = starts || job->holds || model_claimable(job);
     if (before != NULL && (leaves || !counts)) {
         job->group = NULL;
@@ -207,10 +222,11 @@ bool model_has_groups(const struct model *model, struct slice queue, bool only_r
     return false;
 }
 
-static bool goes_before(const struct model_group *a, const struct model_group *b)
+static bool goes_before(const struct model_group *a, const struct model_group *b,
+                        bool shares_starts)
 {
     if (a->priority != b->priority) return a->priority > b->priority;
-    if (a->executing != b->executing) return a->executing < b->executing;
+    if (a->executing != b->executing && !shares_starts) return a->executing < b->executing;
     return a->turn < b->turn;
 }
 
@@ -232,15 +248,18 @@ static struct model_group ungrouped_as_group(const struct model *model, const st
 struct model_job *model_group_pick(const struct model *model, struct slice queue,
                                    struct model_job *ungrouped)
 {
+    const struct model_queue *record = model_queue_find(model, queue);
+    bool shares_starts =
+        record != NULL && record->scarce_starts >= 8 && model_rate_is_scarce(model, record);
     const struct model_group *best = NULL;
     for (const struct model_group *group = model->groups; group != NULL; group = group->next) {
         if (group->turn == 0 || !slice_equal(group->queue, queue)) continue;
-        if (best == NULL || goes_before(group, best)) best = group;
+        if (best == NULL || goes_before(group, best, shares_starts)) best = group;
     }
     if (best == NULL) return ungrouped;
     if (ungrouped == NULL) return first_job(model, best);
     const struct model_group rival = ungrouped_as_group(model, ungrouped);
-    return goes_before(&rival, best) ? ungrouped : first_job(model, best);
+    return goes_before(&rival, best, shares_starts) ? ungrouped : first_job(model, best);
 }
 
 bool model_group_row(const struct model *model, const struct model_group *group,

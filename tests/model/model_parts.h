@@ -72,6 +72,16 @@ uint64_t model_rate_due(const struct model_queue *queue);
 /* Brings the bucket up to now. */
 void model_rate_fill(const struct model *model, struct model_queue *queue);
 
+/* Returns true if the bucket's spare tokens are below half its capacity and one second of refill. */
+bool model_rate_is_scarce(const struct model *model, const struct model_queue *queue);
+
+/* Returns true if the history of @job has fewer than three snoozes with a throttle. */
+bool model_may_throttle(const struct model_job *job);
+
+/* Throttles the queue or the group of the executing @job. */
+void model_throttle(struct model *model, const struct model_job *job, uint8_t scope,
+                    uint64_t delay_ms);
+
 /* The result of a command that moves one job. */
 void model_put_moved(const struct model *model, struct buffer *results, uint16_t type,
                      enum kth_status status, const struct model_job *job);
@@ -185,7 +195,7 @@ void model_queue_change(struct model *model, struct model_queue *queue, uint32_t
 /* model_attributes.c: dead-letter rules and limits on waiting jobs. */
 void model_queue_attributes(struct model *model, const struct command_queue_attributes *set,
                             struct buffer *results);
-bool model_queue_is_full(const struct model *model, struct slice name);
+bool model_queue_is_full(const struct model *model, const struct job_spec *spec);
 /* Moves @job, which has just become retryable, if its queue's rule says so. */
 void model_dead_letter(struct model *model, struct model_job *job);
 /* Records the queue that @job came from, or forgets it if @queue is empty. */

@@ -221,7 +221,8 @@ static uint32_t tick_once(struct model *model)
     }
     struct model_queue *queue = rate_due(model);
     if (queue != NULL) {
-        model_rate_fill(model, queue);
+        queue->throttled_until_ms = 0;
+        if (queue->settings.rate_count != 0) model_rate_fill(model, queue);
         model_opened(model, queue->name);
         return 1;
     }

@@ -96,6 +96,7 @@ bool witness_is_held(const struct witness *witness, struct slice queue)
 {
     const struct model_queue *found = model_queue_find(witness->model, queue);
     if (found == NULL) return false;
+    if (found->throttled_until_ms != 0) return true;
     const struct kth_queue_settings *settings = &found->settings;
     return settings->paused != 0 || settings->executing_max != 0 || settings->rate_count != 0;
 }

@@ -80,7 +80,7 @@ uint64_t witness_find(const struct witness *witness, struct slice command, struc
 /* The schedule as the log has it; NULL: there is none. */
 const struct schedule_row *witness_schedule(const struct witness *witness, struct slice name);
 
-/* True if a setting of the queue may hold its jobs back. */
+/* True if a setting or a throttle of the queue may hold its jobs back. */
 bool witness_is_held(const struct witness *witness, struct slice queue);
 
 #endif

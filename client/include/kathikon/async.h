@@ -146,6 +146,10 @@ KTH_API KTH_MUST enum kth_status kth_async_fail(struct kth_async *async, const s
 KTH_API KTH_MUST enum kth_status kth_async_snooze(struct kth_async *async, const struct kth_id *id,
                                                   uint64_t token, uint64_t delay_ms,
                                                   struct kth_async_call *call);
+KTH_API KTH_MUST enum kth_status
+kth_async_snooze_with(struct kth_async *async, const struct kth_id *id, uint64_t token,
+                      uint64_t delay_ms, enum kth_throttle throttle, const char *reason,
+                      struct kth_async_call *call);
 KTH_API KTH_MUST enum kth_status kth_async_release(struct kth_async *async, const struct kth_id *id,
                                                    uint64_t token, struct kth_async_call *call);
 KTH_API KTH_MUST enum kth_status kth_async_extend(struct kth_async *async, const struct kth_id *id,

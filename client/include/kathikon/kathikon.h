@@ -330,6 +330,21 @@ KTH_API KTH_MUST enum kth_status kth_fail(struct kth_client *client, const struc
 KTH_API KTH_MUST enum kth_status kth_snooze(struct kth_client *client, const struct kth_id *id,
                                             uint64_t token, uint64_t delay_ms);
 
+/* Which other jobs a snooze keeps from starting. */
+enum kth_throttle {
+    KTH_THROTTLE_NONE = 0,
+    KTH_THROTTLE_GROUP = 1, /* The jobs of the job's group. */
+    KTH_THROTTLE_QUEUE = 2, /* All jobs of the job's queue. */
+};
+
+/* Works like kth_snooze(), and also throttles the job's group or queue, which then starts no job
+ * during the delay. A throttle lasts from one second to one hour, and a job's fourth throttle in a row
+ * has no effect. @reason may be NULL. It is truncated to 255 bytes, and explains the job until its next
+ * claim. Below feature level 10, this is a plain snooze. Since 0.11.0. */
+KTH_API KTH_MUST enum kth_status kth_snooze_with(struct kth_client *client, const struct kth_id *id,
+                                                 uint64_t token, uint64_t delay_ms,
+                                                 enum kth_throttle throttle, const char *reason);
+
 /* Requeues a job to run immediately. This does not count as an attempt. */
 KTH_API KTH_MUST enum kth_status kth_release(struct kth_client *client, const struct kth_id *id,
                                              uint64_t token);

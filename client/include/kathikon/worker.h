@@ -188,6 +188,11 @@ KTH_API void kth_task_fail(struct kth_task *task, const char *reason,
  * not count as an attempt. */
 KTH_API void kth_task_snooze(struct kth_task *task, uint64_t delay_ms);
 
+/* Works like kth_task_snooze(), with the throttle and the reason of kth_snooze_with(). @reason is
+ * copied. Since 0.11.0. */
+KTH_API void kth_task_snooze_with(struct kth_task *task, uint64_t delay_ms,
+                                  enum kth_throttle throttle, const char *reason);
+
 /* Requeues the job for another worker because this worker cannot run it now. This does not count as
  * an attempt. The worker backs off, as with kth_task_back_off(). Since 0.2.0. */
 KTH_API void kth_task_release(struct kth_task *task);

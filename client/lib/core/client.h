@@ -217,6 +217,10 @@ enum kth_status client_claim_read(const struct kth_claim_options *options,
 /* Returns the full record of a @job from a claim. The record points into the claim's list. */
 struct claimed_job client_claimed_record(const struct kth_claimed *job);
 
+/* Encodes the command of kth_snooze_with(). */
+void client_encode_snooze(struct buffer *to, const struct kth_held *lease, uint64_t delay_ms,
+                          enum kth_throttle throttle, const char *reason);
+
 /* Converts @options to a fail command. The reason is borrowed. */
 void client_fail_read(const struct kth_fail_options *options, const struct kth_id *id,
                       uint64_t token, struct command_fail *fail_out);

@@ -99,6 +99,7 @@ struct kth_task {
     size_t result_size;
     char dropped[DROPPED_RESULT_SIZE]; /* The marker that replaces the result, or "". */
     uint64_t delay_ms;
+    enum kth_throttle throttle;
     atomic_uint_fast64_t saves; /* Numbers the checkpoints. It keeps rising across jobs. */
     struct kth_fail_options fail;
     char reason[KTH_REASON_MAX + 1];

@@ -74,6 +74,11 @@ static enum kth_status do_snooze(struct one *one)
     return kth_snooze(one->client, &one->id, one->token, 3600000);
 }
 
+static enum kth_status do_snooze_with(struct one *one)
+{
+    return kth_snooze_with(one->client, &one->id, one->token, 3600000, KTH_THROTTLE_NONE, "why");
+}
+
 static enum kth_status do_release(struct one *one)
 {
     return kth_release(one->client, &one->id, one->token);
@@ -397,6 +402,7 @@ const struct subject subjects[] = {
     {"complete_many", CLAIMED, do_complete_many, KTH_JOB_COMPLETED},
     {"fail", CLAIMED, do_fail, KTH_JOB_DISCARDED},
     {"snooze", CLAIMED, do_snooze, KTH_JOB_SCHEDULED},
+    {"snooze_with", CLAIMED, do_snooze_with, KTH_JOB_SCHEDULED},
     {"release", CLAIMED, do_release, KTH_JOB_AVAILABLE},
     {"extend", CLAIMED, do_extend, KTH_JOB_EXECUTING},
     {"progress", CLAIMED, do_progress, KTH_JOB_EXECUTING},

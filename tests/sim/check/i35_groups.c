@@ -1,5 +1,5 @@
-/* i35_groups.c - I35: no claim breaks the limit, the order or the rate of a group, passes over a
- * ready group twice for the same rival, or returns a job that has expired.
+/* i35_groups.c - I35: no claim breaks the limit, the order, the rate or the throttle of a group,
+ * passes over a ready group twice for the same rival, or returns a job that has expired.
  *
  * The checker judges the jobs in each claim's result by its own records. It takes only the jobs'
  * states and keys from the model. I21 checks that a waiting claim gets the job of a ready group. */
@@ -14,6 +14,7 @@ struct group {
     uint64_t next_start_us; /* When the next job would start if starts were evenly spaced. */
     uint64_t first_stamp;   /* The order stamp of the first claimable job, or 0 for none. */
     uint16_t first_priority;
+    bool first_is_retry;    /* That job passes the group's other jobs. */
     uint64_t waiting_stamp; /* The first job for which `rivals` counts. */
     uint32_t rivals;        /* Bit i is set if group i has started a job before that job. */
 };
@@ -45,10 +46,15 @@ static void count_job(struct group *group, const struct model_job *job, uint64_t
     if (job->view.state == KTH_JOB_EXECUTING) group->executing++;
     if (!model_claimable(job) || has_expired(job, wall_ms)) return;
     if (job->order < group->ordered_stamp) group->ordered_stamp = job->order;
+    /* A throttled group does not compete until a tick has given it a turn. */
+    if (job->group->throttled_until_ms != 0 && job->group->turn == 0) return;
+    bool is_ahead = job->goes_first != group->first_is_retry ? job->goes_first
+                                                             : job->order < group->first_stamp;
     if (group->first_stamp == 0 || job->view.priority > group->first_priority ||
-        (job->view.priority == group->first_priority && job->order < group->first_stamp)) {
+        (job->view.priority == group->first_priority && is_ahead)) {
         group->first_stamp = job->order;
         group->first_priority = job->view.priority;
+        group->first_is_retry = job->goes_first;
     }
 }
 
@@ -132,6 +138,7 @@ static const char *start(struct sim *sim, struct groups *groups, const struct fa
     if (known == NULL || job == NULL) return NULL; /* The claim has created a callback job. */
     if (has_expired(job, fact->wall_ms)) return "although it has expired";
     if (key == BOOK_GROUP_NONE) return NULL;
+    if (fact->lease_ms < job->group->throttled_until_ms) return "while its group is throttled";
     const struct job_group rules = book_group_rules(key);
     struct group *group = &queue[key];
     if (++group->executing > rules.limit && rules.limit != 0) return "above its group's limit";

@@ -136,7 +136,12 @@ static void put_off(struct actor *actor, const struct worker_job *job, bool back
     }
     struct command_snooze snooze = {
         .id = job->id, .token = job->token, .delay_ms = prng_between(&actor->prng, 1, 2000)};
-    command_encode_snooze(actor_command(actor), &snooze);
+    if (feature_at(fsm_level(actor->sim->witness.whole), FEATURE_THROTTLES)) {
+        uint64_t dice = snooze.delay_ms % 8;
+        if (dice <= THROTTLE_QUEUE) snooze.throttle = (uint8_t)dice;
+        if (dice % 2 == 0) snooze.reason = slice_text("HTTP 429");
+    }
+    command_encode_whole_snooze(actor_command(actor), &snooze);
     actor_ask(actor, COMMAND_SNOOZE, 0);
 }
 

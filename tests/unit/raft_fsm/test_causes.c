@@ -207,6 +207,47 @@ TEST(a_dependency_is_named_only_to_those_who_may_inspect_it)
     assert_int_equal(blocker(row), 0);
 }
 
+static void snooze_next(uint64_t n, uint64_t delay_ms, enum throttle throttle)
+{
+    const struct command_snooze snooze = {.id = fx_id(n),
+                                          .token = fx_claim_one(fx, WORKER, n),
+                                          .delay_ms = delay_ms,
+                                          .throttle = (uint8_t)throttle,
+                                          .reason = slice_text("HTTP\n429\xff")};
+    command_encode_whole_snooze(fx_next(fx), &snooze);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+static bool only_operates(const struct fsm_visibility *visible, struct slice name, uint8_t verbs)
+{
+    (void)visible;
+    (void)name;
+    return (verbs & COMMAND_VERB_OPERATE) != 0;
+}
+
+TEST(a_throttle_names_its_scope_and_only_readers_see_its_reason)
+{
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FEATURE_THROTTLES});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    ENQUEUE(1, 2, .group = {.key = slice_text("a")});
+    ENQUEUE(3, 4, .group = {.key = slice_text("b")});
+    snooze_next(1, 20000, THROTTLE_GROUP);
+    assert_int_equal(why(1).cause, CAUSE_SNOOZED);
+    assert_true(slice_equal(why(1).name, slice_text("HTTP 429?")));
+    assert_int_equal(answer(&(struct fsm_visibility){.sees = only_operates}).name.size, 0);
+    assert_int_equal(why(2).cause, CAUSE_THROTTLED);
+    assert_int_equal(why(2).count, 1);
+    assert_int_equal(why(2).until_ms, fx->wall_ms + 20000);
+    assert_int_not_equal(why(3).cause, CAUSE_THROTTLED);
+
+    snooze_next(3, 5000, THROTTLE_QUEUE);
+    assert_int_equal(queue_cause(), CAUSE_THROTTLED);
+    assert_int_equal(why(4).count, 0);
+    assert_int_equal(why(4).span_ms, 5000);
+    configure(KTH_QUEUE_PAUSED, (struct kth_queue_settings){.paused = 1});
+    assert_int_equal(queue_cause(), CAUSE_PAUSED);
+}
+
 TEST(an_expired_session_is_no_worker_and_its_job_says_when_it_returns)
 {
     struct claimed claimed;

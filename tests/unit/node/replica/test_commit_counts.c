@@ -145,7 +145,7 @@ TEST(a_snooze_starts_the_next_job_of_a_limited_group_after_one_commit)
     job_group_put(&options, &(struct job_group){.key = slice_text("a"), .limit = 1});
     struct ask job = run_first_of_two();
     command_encode_snooze(new_command(),
-                          &(struct command_snooze){job.job, job.token, 60000, false});
+                          &(struct command_snooze){job.job, job.token, .delay_ms = 60000});
     commit();
     assert_served(1, 1);
 }

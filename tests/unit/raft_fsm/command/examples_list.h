@@ -18,6 +18,7 @@
     X(fail)                 \
     X(snooze)               \
     X(snooze_2)             \
+    X(snooze_3)             \
     X(release)              \
     X(extend)               \
     X(heartbeat)            \

@@ -87,6 +87,10 @@ void encode_decoded(struct buffer *to, const struct command *command)
         command_encode_batch_open_owned(to, &command->batch_open);
         return;
     }
+    if (command->type == COMMAND_SNOOZE) {
+        command_encode_whole_snooze(to, &command->snooze);
+        return;
+    }
     switch (command->type) {
 #define X(known, number, name, body, ...) \
     case known: again_##body(to, command); break;

@@ -314,6 +314,31 @@ TEST(a_list_has_1_to_1000_actions_and_no_other_command)
     assert_int_equal(decode_list(example_tick, 1, 0), KTH_ERR_INVALID);
 }
 
+TEST(a_snooze_cuts_its_reason_and_can_be_simplified)
+{
+    struct command command;
+    struct command_snooze snooze = {example_id(1), .delay_ms = 7, .resets_attempts = true,
+                                    .throttle = THROTTLE_QUEUE + 1,
+                                    .reason = slice_of(filler, 300)};
+    command_encode_whole_snooze(&bytes, &snooze);
+    expect(false, "throttle", "2 (queue)");
+    snooze.throttle = THROTTLE_QUEUE;
+    command_encode_whole_snooze(&bytes, &snooze);
+    bytes.data[bytes.size - 1] = '\n';
+    expect(false, "reason", "255");
+
+    command_encode_whole_snooze(&bytes, &snooze);
+    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
+    assert_int_equal(command.snooze.reason.size, KTH_NOTE_MAX);
+    assert_true(command_simplify_snooze(&bytes));
+    assert_false(command_simplify_snooze(&bytes));
+    assert_int_equal(command_min_level(buffer_slice(&bytes)), 6);
+    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
+    assert_true(command.snooze.resets_attempts);
+    assert_int_equal(command.snooze.delay_ms, 7);
+    buffer_clear(&bytes);
+}
+
 TEST(limits_of_snooze_extend_and_cancel)
 {
     static const uint64_t delays[] = {
