@@ -43,6 +43,7 @@ core)
   ;;
 current)
   cp -r client deploy "$tree"
+  sed -i s/Kathikon::Commit/Kathikon::Transactions/ "$suite/runtimes/ruby.rb" # The runtime patches this internal class.
   # These rows test a behavior that was removed on purpose. So do the last two steps of a row that ends with advice to upgrade the node.
   omitted='^(compat, |bulk actions below|cancel a job that fails meanwhile)'
   # These rows expect a warning, or an outcome that hides a stop, a rollback or an unsavable step.

@@ -48,20 +48,20 @@ module Kathikon
     end
 
     def initialize(attempt, store)
-      @attempt, @store, @lock, @names, @transactions = attempt, store, Mutex.new, {}, Transactions.new(attempt, method(:uninterrupted))
+      @attempt, @store, @lock, @names = attempt, store, Mutex.new, {}
     end
 
-    def undone_by_snooze = @transactions.undone_by_snooze
+    def undone_by_snooze = @transactions&.undone_by_snooze
     def load = @lock.synchronize { Kathikon.copy(newest) }
 
     # Lets another call of the handler use the same step names.
-    def begin_call = @lock.synchronize { @names, @transactions.undone_by_snooze = {}, false }
+    def begin_call = @lock.synchronize { @names.clear.tap { @transactions&.undone_by_snooze = false } }
 
     # Implements Attempt#save_checkpoint.
     def save(value, external: nil)
       uninterrupted do
         check_size(pack(value = round_trip(value, "the checkpoint"), @state))
-        @transactions.after_commit(value, external) { |newest| write(newest) }
+        transactions.after_commit(value, external) { |newest| write(newest) }
         nil
       end
     end
@@ -82,7 +82,7 @@ module Kathikon
       raise TypeError, "a step's name must be a String or a Symbol, not #{name.inspect}" unless name.is_a?(String) || name.is_a?(Symbol)
       reserve(name = round_trip(name, "the step's name"))
       begin
-        @lock.synchronize { [steps, @transactions.steps].each { |done| return Kathikon.copy(done[name]) if done.key?(name) } }
+        @lock.synchronize { [steps, transactions.steps].each { |done| return Kathikon.copy(done[name]) if done.key?(name) } }
         value, is_cut_short = @attempt.guard_step(name, &block)
         is_cut_short ? unsaved(value) : finish_step(name, value, external)
       rescue Exception
@@ -93,7 +93,8 @@ module Kathikon
 
     private
 
-    def newest = @transactions.saves.empty? ? current : @transactions.saves.last.value
+    def transactions = @transactions ||= Transactions.new(@attempt, method(:uninterrupted)) # most jobs save nothing
+    def newest = transactions.saves.empty? ? current : transactions.saves.last.value
 
     # Returns the result of a step that will run again, which therefore need not be JSON.
     def unsaved(value)
@@ -106,8 +107,8 @@ module Kathikon
     def finish_step(name, value, external)
       uninterrupted do
         result = round_trip(value, "the result of step #{name.inspect}")
-        check_size(pack({ **steps, **@transactions.steps, name => result }, @state))
-        @transactions.after_commit(result, external, step: name, on_rollback: -> { @names.delete(name) }) { write_steps({ **steps, name => result }) }
+        check_size(pack({ **steps, **transactions.steps, name => result }, @state))
+        transactions.after_commit(result, external, step: name, on_rollback: -> { @names.delete(name) }) { write_steps({ **steps, name => result }) }
         Kathikon.copy(result)
       end
     rescue TypeError, Invalid
