@@ -46,6 +46,15 @@ test("concurrent steps keep each other's results, and every save has a new numbe
   for (const name of ["saved", "date"]) await assert.rejects(job.step(name, assert.fail), /already used in this attempt/);
 });
 
+test("a step that returns a Set or a Response is saved with null, and other objects keep their properties", async (t) => {
+  const {job} = await attemptOf(t);
+  class Row {}
+  const values = [new Response("sent"), {ids: new Set([1]), byId: new Map()}, Object.assign(new Row(), {id: 1}), new Row(), [], new URL("http://a/")];
+  const wanted = [null, {ids: null, byId: null}, {id: 1}, {}, [], "http://a/"];
+  assert.deepEqual(await Promise.all(values.map((value, at) => job.step(`${at}`, () => value))), wanted);
+  assert.deepEqual(await job.loadCheckpoint(), {...wanted});
+});
+
 test("a checkpoint must be JSON of limited size, and an object if it holds steps", async (t) => {
   const {job, requests} = await attemptOf(t);
   await assert.rejects(job.saveCheckpoint(new Date()), /the checkpoint is not JSON serializable/);

@@ -45,6 +45,15 @@ test("an undecodable claim is repeated with text payloads, and closed if that fa
   assert.deepEqual(sent.map(([, {number}, {payloads}]) => [number, payloads]), [[1, undefined], [1, "text"], [2, undefined]]);
 });
 
+test("a failure's reason has the handler's stack frames, but not the package's", async () => {
+  const pool = poolOf({client: {transport: {}}, concurrency: 1, does: () => ({run: async () => assert.fail("declined"), timeLimitMs: Infinity})});
+  let reason;
+  pool.reporter.report = async (id, token, outcome) => ({reason} = outcome[1]);
+  await pool.slots.run(pool.hold({id: "a", token: "1", worker: "w", lease_ms: 300000}, now()));
+  assert.match(reason, /pool\.test\.mjs/);
+  assert.doesNotMatch(reason, /slots\.js/);
+});
+
 test("a refusal at the start ends it at once", async () => {
   await assert.rejects(claims(new Invalid("no such queue"), {jobs: []}), /no such queue/);
 });

@@ -5,7 +5,7 @@ import {Retry} from "kathikon";
 export default async function steps(args, job) {
   const {group, attempt} = job;
   if (attempt === 1) await job.saveCheckpoint({});
-  const charge = await job.step("charge", () => ({attempt, at: new Date(0)}));
+  const charge = await job.step("charge", () => ({attempt, at: new Date(0), reply: new Response()}));
   assert.equal(typeof charge.at, "string");
   await assert.rejects(job.step("charge", assert.fail), /already used/);
   await assert.rejects(job.step("mail", () => assert.fail("frees the name")), /frees the name/);

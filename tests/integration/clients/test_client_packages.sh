@@ -70,12 +70,14 @@ runs_javascript() {
   mkdir -p "$scratch/$1"
   echo '{"private": true, "type": "module"}' >"$scratch/$1/package.json"
   cat >"$scratch/$1/add.js" <<'PROGRAM'
+import {execFileSync} from "node:child_process";
 import {Client} from "kathikon";
 import {Worker} from "kathikon/worker";
 const worker = new Worker({queues: ["javascript"]}).handle("add", ({a, b}) => a + b);
 const running = worker.run();
 const job = await new Client().enqueue("add", {a: 1, b: 2}, {queue: "javascript"});
 if (await job.result({timeoutMs: 60000}) !== 3) throw new Error("wrong sum");
+execFileSync("pgrep", ["-P", String(process.pid)]); // fails if the watchdog is a thread instead of a child process
 worker.stop();
 await running;
 PROGRAM

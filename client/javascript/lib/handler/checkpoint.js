@@ -9,7 +9,11 @@ const checkpointBytes = 32768; // the cluster's limit
 const pauseMsMax = 5000; // between the tries of a save
 
 // Returns the JSON round trip of a value. A value that JSON omits, such as undefined, becomes null.
-const roundTrip = (value) => JSON.parse(textOf([value]))[0];
+const roundTrip = (value, replacer) => JSON.parse(textOf([value], replacer))[0];
+
+// A Set, a Map or a Response becomes null too, so that any use throws. JSON's {} would hide the loss, and an error would
+// discard the job of a step that returns such a value unused, as `() => fetch(url)` does.
+const nullIfOpaque = (key, value) => (typeof value === "object" && value?.[Symbol.toStringTag] && Object.keys(value).length === 0 ? null : value);
 
 const isSteps = (value) => typeof value === "object" && !Array.isArray(value) && !Buffer.isBuffer(value);
 
@@ -83,7 +87,7 @@ export class Checkpoint {
     if (saved) return saved.result;
     try {
       const {value, isCutShort} = await watch(does);
-      return isCutShort ? roundTrip(value) : await this.finishStep(name, value, awaitsCommit);
+      return isCutShort ? roundTrip(value, nullIfOpaque) : await this.finishStep(name, value, awaitsCommit);
     } catch (error) {
       this.abandonStep(name);
       throw error;
@@ -134,7 +138,7 @@ export class Checkpoint {
   async finishStep(name, value, awaitsCommit = false) {
     let result;
     try {
-      result = roundTrip(value);
+      result = roundTrip(value, nullIfOpaque);
       await this._inTurn(async () => {
         const steps = {...(await this._readSteps()), [name]: roundTrip(result)};
         encode(steps);

@@ -35,7 +35,8 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       try {
         const value = await does();
         isEncoding = true;
-        const [result] = JSON.parse(JSON.stringify([value]));
+        const [result] = JSON.parse(JSON.stringify([value], (key, one) => // see nullIfOpaque() in checkpoint.js
+          (typeof one === "object" && one?.[Symbol.toStringTag] && Object.keys(one).length === 0 ? null : one)));
         isEncoding = false;
         return await call("finishStep", name, result);
       } catch (error) {
