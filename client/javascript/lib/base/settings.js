@@ -14,7 +14,7 @@ const usualTimeoutMs = 10000; // longer than a failover, shorter than the typica
 const units = {ms: 1, s: 1000, sec: 1000, m: 60000, min: 60000, h: 3600000, d: 86400000, w: 604800000};
 
 // Parses a duration in the CLI's format, such as `30s`, `500ms` or `2m`, and returns milliseconds.
-export function parseDuration(text, name) {
+function parseDuration(text, name) {
   const found = /^(\d+)\s*(ms|s|sec|m|min|h|d|w)$/.exec(text);
   if (!found) throw new Invalid(`${name}: expected a number with a unit (ms, s, m, h or d), such as 30s, not ${JSON.stringify(text)}`, {field: name});
   return Number(found[1]) * units[found[2]];
@@ -45,7 +45,7 @@ export function parseUrl(text, port = clientPort + httpPortOffset) {
 }
 
 // Parses KATHIKON_NODES, which lists client ports, and returns the nodes' HTTP addresses.
-export function parseNative(text, tls) {
+function parseNative(text, tls) {
   const nodes = parseUrl(text, clientPort).map(({host, port}) => ({host, port: port + httpPortOffset, tls, clientPort: port}));
   if (nodes.every((node) => node.port < 65536)) return nodes;
   throw new Invalid("KATHIKON_NODES: the HTTP port (client port + 80) exceeds 65535; set KATHIKON_URL to the nodes' HTTP addresses", {field: "url"});
