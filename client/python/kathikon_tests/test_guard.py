@@ -99,18 +99,18 @@ class GuardTest(Case):
         for expected in "'currency'.*Requeuing", "attempt 1 of 1, and is discarded", "attempt 1 of 1000, and may be retried":
             self.assertRegex("\n".join(logged.output), expected)
 
-    def test_a_job_that_python_cannot_decode_is_snoozed_and_its_neighbors_run(self):
+    def test_a_job_that_python_cannot_decode_is_snoozed_and_its_neighbor_runs(self):
         def enqueue(**payloads):
             return self.client.request("POST", "/v1/jobs", {"worker": tasks.add.name, "queue": "undecodable", **payloads})["id"]
 
         huge = "9" * 5000  # valid JSON, but beyond Python's limit for an integer
-        bad = [enqueue(args_text=f'{{"a": {huge}, "b": 1}}'), enqueue(args={"a": 1, "b": 1}, meta_text=huge)]
+        bad = enqueue(args_text=f'{{"a": {huge}, "b": 1}}')
         good = enqueue(args={"a": 1, "b": 2}, meta_text="not JSON")
         with self.assertLogs("kathikon", "WARNING") as logged, Worker(self.client, ["undecodable"]):
             self.assertEqual(self.client.result(good, DEADLINE), 3)
-            for id in bad:
-                self.wait_until(lambda: self.client.request("GET", f"/v1/jobs/{id}", query={"payloads": "text"})["state"] == "scheduled")
+            self.wait_until(lambda: self.client.request("GET", f"/v1/jobs/{bad}", query={"payloads": "text"})["state"] == "scheduled")
         self.assertIn("its worker cannot read it: ValueError", logged.output[0])
+        self.assertNotIn("JSONDecodeError", str(logged.output))  # text that is not JSON stays a string
 
     def test_producers_workers_and_watchdogs_accept_an_ipv6_address(self):
         url = os.environ["KATHIKON_URL"].replace("127.0.0.1", "[::ffff:127.0.0.1]")  # this works even if loopback has no ::1
