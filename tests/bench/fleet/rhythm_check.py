@@ -35,7 +35,7 @@ RHYTHM = {name: int(value) for name, value in re.findall(r"#define (\w+) +(\d+)"
 # For each package: its directory, its unit in milliseconds, and the file and name of three constants.
 CONSTANTS = ("CLAIM_WAIT_MS", "POLL_SILENCE_MS", "HEARTBEAT_MS")
 PACKAGES = (
-    ("ruby/lib/kathikon", 1000, "pool.rb CLAIM_WAIT", "try_timer.rb LONG_POLL_DELAY", "pool.rb HEARTBEAT_MAX"),
+    ("ruby/lib/kathikon", 1000, "worker/claimer.rb CLAIM_WAIT", "transport/silence.rb LONG_POLL_DELAY", "worker/pool.rb HEARTBEAT_MAX"),
     ("go", 1, "pool.go claimWait", "silence.go maxPollSilence", "pool.go maxHeartbeatInterval"),
     ("javascript/lib", 1, "worker/claimer.js waitMs", "transport/silence.js quietPollMs", "worker/pool.js beatMs"),
     ("elixir/lib/kathikon", 1, "worker/pool.ex @wait_ms", "transport/silence.ex @poll_patience_ms", "worker/pool.ex @heartbeat_ms"),
