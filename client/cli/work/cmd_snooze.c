@@ -46,8 +46,7 @@ static int snooze_run(struct cli *cli)
 const struct cli_command command_snooze = {
     "snooze", "DURATION",
     "run the current job again later\n"
-    "A command that `kathikon work` runs can requeue its job without using an attempt. The snooze\n"
-    "ends the job's lease, so the command should then exit with code 0. Use --throttle when an "
-    "API\n"
-    "responds with 429. A throttle lasts from 1s to 1h.\n",
+    "A command that `kathikon work` runs can requeue its job without using an attempt. End the\n"
+    "command with `exec kathikon snooze`, so that a failed snooze fails the attempt. Use\n"
+    "--throttle when an API responds with 429. A throttle lasts from 1s to 1h.\n",
     flags, snooze_run};

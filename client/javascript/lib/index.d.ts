@@ -485,9 +485,12 @@ export class TimeoutError extends KathikonError {}
 export class Retry extends Error {
   constructor(reason?: string, options?: {afterMs?: number; cause?: unknown});
 }
-/** Throw this in a handler to run the job again after `delayMs`, without using an attempt. */
+/**
+ * Throw this in a handler to run the job again after `delayMs`, without using an attempt. With `throttle`, the job's queue
+ * or group starts no job meanwhile, for up to an hour. `reason` explains why the job waits.
+ */
 export class Snooze extends Error {
-  constructor(delayMs: number);
+  constructor(delayMs: number, options?: {throttle?: "queue" | "group"; reason?: string});
 }
 /** Throw this in a handler to fail the job permanently, with no more retries. */
 export class Discard extends Error {

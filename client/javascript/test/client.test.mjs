@@ -396,6 +396,8 @@ test("errors say what becomes of a job", () => {
   const forGood = (error) => ofError(error, null, [RangeError]);
   assert.deepEqual(forGood(new Retry("busy", {afterMs: 5})), ["fail", {reason: "busy", retry_in_ms: 5}]);
   assert.deepEqual(forGood(new Snooze(0)), ["snooze", {delay_ms: 1}]);
+  assert.deepEqual(forGood(new Snooze(2, {throttle: "group", reason: "429"})), ["snooze", {delay_ms: 2, throttle: "group", reason: "429"}]);
+  assert.throws(() => new Snooze(2, {throttle: "task"}), /must be "queue" or "group"/);
   assert.deepEqual(forGood(new Discard("gone")), ["fail", {reason: "gone", permanent: true}]);
   assert.equal(forGood(new RangeError("x"))[1].permanent, true);
   assert.match(forGood(new TypeError("Müller"))[1].reason, /^TypeError: Müller\n +at .*client\.test\.mjs/);

@@ -93,6 +93,9 @@ class JobsTest < Minitest::Test
     assert_equal ["complete", { result: 3 }], perform { 3 }
     assert_equal ["complete", {}], perform { nil }
     assert_equal ["snooze", { delay_ms: 1500 }], perform { raise Kathikon::Snooze, 1.5 }
+    assert_equal ["snooze", { delay_ms: 2000, throttle: "group", reason: "429" }],
+                 perform { raise Kathikon::Snooze.new(2, throttle: :group, reason: 429) }
+    assert_raises(ArgumentError) { Kathikon::Snooze.new(2, throttle: :task) }
     assert_equal ["fail", { reason: "busy", retry_in_ms: 2000 }], perform { raise Kathikon::Retry.new("busy", after: 2) }
     assert_equal ["fail", { reason: "no", permanent: true }], perform { raise Kathikon::Discard, "no" }
     assert_equal ["unknown", {}], perform { raise Kathikon::Unknown }

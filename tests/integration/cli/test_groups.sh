@@ -155,3 +155,30 @@ unless_hung kathikon relay --spool spool --exit-when-idle 100ms 2>>log || fail '
 unless_hung kathikon wait "$spooled" >/dev/null 2>&1
 prints '["a","cancelled","expired"]' '[.group, .state, .history[-1].event]' show "$spooled"
 passed 'a job that expired in the spool never starts'
+
+# ---- A command throttles its queue or its group ----
+rejected 2 'KATHIKON_TOKEN' snooze 1s
+rejected 2 'queue or group' snooze 1s --throttle task
+rejected 2 '--url' work --exec true --throttle queue
+snoozed=$(kathikon enqueue w --queue api --group a)
+for group in a b b; do kathikon enqueue w --queue api --group "$group" >/dev/null; done
+work_alone() { unless_hung kathikon work --queue api --max-jobs 1 --exec "$1" 2>>log; }
+work_alone 'exec kathikon snooze 1h --throttle group --reason "HTTP 429"'
+prints '["retryable",0,"The job was snoozed: HTTP 429"]' '[.state, .attempts, .waiting.message]' show "$snoozed"
+prints '[["a","rate"],["b",null]]' '[.groups[] | [.group, .blocked_by]]' groups api
+work_alone 'exec kathikon snooze 1h --throttle queue'
+held=$(kathikon enqueue w --queue api)
+kathikon queues set api --rate 100/1m >/dev/null
+prints '"throttled"' .waiting.cause show "$held"
+kathikon show "$held" | matches 'The queue is throttled for another' || fail 'show does not explain the throttle'
+kathikon queues resume api >/dev/null
+work_alone 'echo "$KATHIKON_GROUP" >resumed'
+expect_text resumed b
+passed 'a snooze throttles its group or queue, and only a resume ends that early'
+
+# ---- Level 9 snoozes without a throttle ----
+KATHIKON_HOLD_LEVEL=9 start_node held
+snoozed=$(kathikon enqueue w --queue api)
+work_alone 'exec kathikon snooze 1h --throttle queue --reason "HTTP 429"'
+prints '["scheduled",0,"The job was snoozed."]' '[.state, .attempts, .waiting.message]' show "$snoozed"
+passed 'a cluster at level 9 stores a plain snooze'

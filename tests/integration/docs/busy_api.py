@@ -1,13 +1,13 @@
-"""A mock API on the given port, for the recipe about HTTP 429. It rejects two requests, and then serves the third."""
+"""A mock API on the given port, for the recipe about HTTP 429. It rejects the first request, and serves the others."""
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-statuses = [429, 429, 200]
+statuses = [429]
 
 
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
-        self.send_response(statuses.pop(0))
+        self.send_response(statuses.pop() if statuses else 200)
         self.send_header("Retry-After", "1")
         self.end_headers()
 

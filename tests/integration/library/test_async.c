@@ -178,6 +178,10 @@ TEST(a_job_is_put_off_or_given_back)
     uint64_t token = enqueue_and_claim(&id);
     expect(kth_async_snooze(async, &id, token, 3600000, &call), KTH_OK);
     assert_int_equal(look(&id)->state, KTH_JOB_SCHEDULED);
+    token = enqueue_and_claim(&id);
+    expect(kth_async_snooze_with(async, &id, token, 3600000, KTH_THROTTLE_GROUP, "429", &call),
+           KTH_OK);
+    assert_int_equal(look(&id)->state, KTH_JOB_RETRYABLE);
     token = enqueue_and_claim(&id); /* another one */
     expect(kth_async_release(async, &id, token, &call), KTH_OK);
     assert_int_equal(look(&id)->state, KTH_JOB_AVAILABLE);

@@ -79,6 +79,17 @@ def test_throttling_snoozes_the_job_and_rests_the_slot(rig: Rig) -> None:
     assert 1 <= rig.log().count("throttled") < len(rig.seen)
 
 
+def test_a_429_can_throttle_the_group_but_a_503_cannot(rig: Rig) -> None:
+    later = {"Retry-After": "900"}
+    limited, unavailable = rig.enqueue(429, "slow down", later, group="a"), rig.enqueue(503, "", later, group="b")
+    held, other = rig.enqueue(200, group="a"), rig.enqueue(200, group="b")
+    rig.work("--throttle", "group")
+    assert "slow down" in reaches(limited, "retryable")["progress"]["note"]
+    reaches(unavailable, "scheduled")
+    reaches(other, "completed")
+    assert api(f"jobs/{held}/cause")["cause"] == "throttled"
+
+
 def test_an_unfinished_response_is_not_a_success(rig: Rig) -> None:
     def answer_partly(request: Request) -> None:
         request.wfile.write(f"HTTP/1.1 {request.job['args'][0]}".encode())

@@ -69,6 +69,8 @@ def story(job):
         if item["event"] in ("released", "snoozed"):
             attempt -= 1
         word = "discarded" if item["to"] == "discarded" else item["event"]
+        if word == "snoozed" and item["to"] == "retryable":
+            word = f"throttled: {job.get('progress', {}).get('note')}"
         words.append(f"{word}: {reasons.get(attempt)}" if item["event"] == "failed" else word)
     if max(job.get("scheduled_at_ms", 0), job.get("available_at_ms", 0)) > job["inserted_at_ms"] + 2 * YEAR_MS:
         words.append("waits for years")

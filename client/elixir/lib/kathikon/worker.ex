@@ -23,6 +23,8 @@ defmodule Kathikon.Worker do
     * `{:sleep, seconds}` - runs the job again later without using an attempt.
     * `{:snooze, period}` - does the same. As in Oban, the period is a number of seconds, or a tuple
       such as `{5, :minutes}` with a unit from `:second` to `:weeks`.
+    * `{:snooze, period, throttle: :queue, reason: "HTTP 429"}` - also keeps the job's `:queue` or
+      `:group` from starting jobs meanwhile, for up to an hour. Both options are optional.
     * `:discard` or `{:discard, reason}` - fails the job permanently, as does any other value.
 
   Programs in other languages use task names such as `mail.send`. To handle those jobs, give the
@@ -37,6 +39,7 @@ defmodule Kathikon.Worker do
           | {:error, term(), number()}
           | {:sleep, number()}
           | {:snooze, number() | {number(), atom()}}
+          | {:snooze, number() | {number(), atom()}, [throttle: :queue | :group | nil, reason: term()]}
 
   @callback perform(Kathikon.Job.t()) :: result()
 

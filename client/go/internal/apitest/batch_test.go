@@ -267,6 +267,7 @@ func TestTheRecorderRunsASnoozedJobAgain(t *testing.T) {
 	expect(t, "nap: snoozed for 1h0m0s", recorder.Run(ctx, worker))
 	_, err := recorder.RunBatch(ctx, worker, batch.ID)
 	expect(t, "true false false", kathikon.IsSnooze(err), kathikon.IsSnooze(kathikon.Discard(err)), kathikon.IsSnooze(nil))
+	expect(t, "false", kathikon.IsSnooze(kathikon.SnoozeWith(0, kathikon.SnoozeOptions{Throttle: "task"})))
 	expect(t, "scheduled", must(recorder.Drain(ctx, worker))[0].State)
 	expect(t, "[]", must(recorder.Drain(ctx, worker)))
 	expect(t, "succeeded with 1 of 1 -1", must(recorder.RunBatch(ctx, worker, batch.ID)), snoozes)

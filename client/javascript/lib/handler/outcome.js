@@ -6,6 +6,7 @@ import {safely} from "../base/safely.js";
 
 const resultBytes = 65536; // the cluster's limit on a result
 const causeBytes = 200; // of a dropped result
+const snoozeReasonBytes = 255;
 const rejected = "the cluster rejected the outcome";
 const delayMsMax = 315360000000; // the cluster's limit on a delay: 10 years
 
@@ -48,12 +49,17 @@ export function ofStop(reason) {
   return reason === "shutdown" ? ["release", {}] : null;
 }
 
+function ofSnooze({delayMs, throttle, reason}) {
+  const details = {...(throttle ? {throttle} : {}), ...(reason ? {reason: cut(String(reason), snoozeReasonBytes)} : {})};
+  return ["snooze", {delay_ms: Math.max(1, clamped(delayMs)), ...details}];
+}
+
 // Errors are matched by name, because an error from a thread or from another copy of this package has another class.
 function classify(error, stopped, discardOn) {
   const name = error && error.name;
   if (stopped && (error === stopped || name === "AbortError")) return ofStop(stopped.message);
   if (name === "Ended") return ["fail", {reason: cut(error.message, reasonBytes)}];
-  if (name === "Snooze" && isDelay(Number(error.delayMs))) return ["snooze", {delay_ms: Math.max(1, clamped(error.delayMs))}];
+  if (name === "Snooze" && isDelay(Number(error.delayMs))) return ofSnooze(error);
   if (isRetry(error)) {
     const later = Number.isFinite(error.afterMs) ? {retry_in_ms: clamped(error.afterMs)} : {};
     return ["fail", {reason: withCauses(error.message || "Retry", error), ...later}];

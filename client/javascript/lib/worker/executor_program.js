@@ -73,6 +73,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       const copy = {name: String(name), message: String(message), stack: String(stack)};
       const inner = (one) => (seen.has(one) || seen.size > 32 ? undefined : describe(one, seen));
       for (const key of ["afterMs", "delayMs", "code"]) if (key in Object(error) && typeof error[key] !== "function") copy[key] = error[key];
+      if (name === "Snooze") Object.assign(copy, {throttle: error.throttle, reason: error.reason && String(error.reason)});
       if (cause !== undefined) copy.cause = inner(cause);
       if (name === "SuppressedError") copy.error = inner(error.error);
       if (Array.isArray(errors)) copy.errors = errors.slice(0, 32).map(inner);

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 RESULT_BYTES = 65536  # the cluster's limit on a result
 CAUSE_BYTES = 200  # for the cause of a dropped result
 AWAITS_MAX = 100  # nested awaitables in one return value
+SNOOZE_REASON_BYTES = 255
 SNOOZE_LOOP = ("the snooze rolled back a checkpoint, so the job would repeat the same work forever. Commit before you snooze, "
                "or pass external=True to save_checkpoint() if a rollback does not undo the work")
 # The verb for a job that this worker cannot run but a newer worker might. The engine turns it into a snooze or a failure.
@@ -164,7 +165,8 @@ def _classify(error: BaseException, attempt: Attempt, discard_on: tuple[type[Exc
         return of_stop(attempt._reason)
     try:
         if isinstance(error, errors.Snooze):
-            return "snooze", {"delay_ms": max(1, delay_ms(error.delay, "Snooze", clamp=True))}
+            given = {"throttle": error.throttle, "reason": error.reason and cut(text_of(error.reason), SNOOZE_REASON_BYTES)}
+            return "snooze", {"delay_ms": max(1, delay_ms(error.delay, "Snooze", clamp=True)), **{key: one for key, one in given.items() if one}}
         if isinstance(error, errors.Retry):
             after = {} if error.after is None else {"retry_in_ms": delay_ms(error.after, "Retry", clamp=True)}
             return "fail", {"reason": reason_of(error, text_of(error) or "Retry"), **after}

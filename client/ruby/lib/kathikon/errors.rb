@@ -48,13 +48,15 @@ module Kathikon
   end
 
   # Raise this in a handler to run the job again in `delay` seconds. The attempt does not count
-  # toward the job's limit.
+  # toward the job's limit. With a `throttle` of :queue or :group, the job's queue or group starts
+  # no job meanwhile, for up to an hour. `reason` explains why the job waits.
   class Snooze < StandardError
-    attr_reader :delay
+    attr_reader :delay, :throttle, :reason
 
-    def initialize(delay)
+    def initialize(delay, throttle: nil, reason: nil)
+      raise ArgumentError, "throttle must be :queue or :group, not #{throttle.inspect}" if throttle && !%w[queue group].include?(throttle.to_s)
       super("snoozed for #{delay} s")
-      @delay = delay
+      @delay, @throttle, @reason = delay, throttle&.to_s, reason
     end
   end
 

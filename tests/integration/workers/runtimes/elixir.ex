@@ -12,7 +12,7 @@ names =
            retry-past retry-far not-json large too-large fill grow grow-many fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
            step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect overdue
-           step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails)a
+           step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails throttles)a
 
 for name <- names do
   defmodule name do
@@ -184,6 +184,7 @@ defmodule Handlers do
   def perform(:"bad-error"), do: raise(Unprintable)
   def perform(:exit), do: Process.exit(self(), :normal)
   def perform(:"snooze-past"), do: if(first_call?(), do: {:sleep, -2}, else: :ok)
+  def perform(:throttles), do: {:snooze, {1, :hour}, throttle: :queue, reason: "HTTP\n429"}
   def perform(:"snooze-far"), do: {:sleep, @century}
   def perform(:"retry-past"), do: {:error, "busy", -2}
   def perform(:"retry-far"), do: {:error, "busy", @century}

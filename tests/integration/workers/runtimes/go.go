@@ -342,6 +342,7 @@ func main() {
 		}
 		return nil, nil
 	})
+	handle("throttles", returns(nil, kathikon.SnoozeWith(time.Hour, kathikon.SnoozeOptions{Throttle: kathikon.ThrottleQueue, Reason: "HTTP\n429"})))
 	handle("snooze-far", returns(nil, kathikon.Snooze(century)))
 	handle("retry-past", returns(nil, kathikon.RetryAfter(-2*time.Second, errors.New("busy"))))
 	handle("retry-far", returns(nil, kathikon.RetryAfter(century, errors.New("busy"))))

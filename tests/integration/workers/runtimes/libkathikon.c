@@ -140,6 +140,12 @@ static void snooze_far(struct kth_task *task, void *data)
     kth_task_snooze(task, UINT64_MAX);
 }
 
+static void throttles(struct kth_task *task, void *data)
+{
+    (void)data;
+    kth_task_snooze_with(task, 3600000, KTH_THROTTLE_QUEUE, "HTTP\n429");
+}
+
 static void retry(struct kth_task *task, void *data)
 {
     struct kth_fail_options options;
@@ -275,6 +281,7 @@ int main(void)
                     {"checkpoint", checkpoint, 0},
                     {"snooze-past", snooze_past, 0},
                     {"snooze-far", snooze_far, 0},
+                    {"throttles", throttles, 0},
                     {"retry-past", retry, 0},
                     {"retry-far", retry, 0},
                     {"not-json", not_json, 0},

@@ -15,6 +15,7 @@ until_signal() {
 
 case $KATHIKON_WORKER in
 ok) echo ok ;;
+throttles) exec "$KATHIKON" snooze 1h --throttle queue --reason 'HTTP 429' ;;
 odd)
   printf 'no picture: caf\351\n' >&2
   exit 100

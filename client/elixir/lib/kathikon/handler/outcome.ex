@@ -38,12 +38,29 @@ defmodule Kathikon.Outcome do
   def of_return({verb, seconds}, _) when verb in [:sleep, :snooze] and is_number(seconds),
     do: {:snooze, %{delay_ms: max(1, Options.delay_ms(seconds))}}
 
+  def of_return({:snooze, period, options}, job) when is_list(options) do
+    with {:snooze, fields} <- of_return({:snooze, period}, job),
+         do: Enum.reduce(options, {:snooze, fields}, &put_snooze_option/2)
+  end
+
   def of_return(:discard, _), do: fail("discarded", %{permanent: true})
   def of_return({:discard, reason}, _), do: fail(reason, %{permanent: true})
   # Libraries have errors of other shapes, such as the four-element tuple of a failed Ecto.Multi.
   def of_return(error, _) when error == :error or elem(error, 0) == :error, do: fail(error)
   # Do not retry, because the handler may already have done its work.
   def of_return(other, _), do: fail("perform/1 returned #{inspect(other)}; see Kathikon.Worker", %{permanent: true})
+
+  defp put_snooze_option(_, {:fail, _} = failure), do: failure
+  defp put_snooze_option({name, nil}, outcome) when name in [:throttle, :reason], do: outcome
+
+  defp put_snooze_option({:throttle, scope}, {:snooze, fields}) when scope in [:queue, :group],
+    do: {:snooze, Map.put(fields, :throttle, Atom.to_string(scope))}
+
+  defp put_snooze_option({:reason, reason}, {:snooze, fields}),
+    do: {:snooze, Map.put(fields, :reason, JSON.valid(Reason.returned(reason), @reason_bytes))}
+
+  defp put_snooze_option(option, _),
+    do: fail("a snooze takes throttle: :queue or :group, and reason:, but got #{inspect(option)}")
 
   # The work has succeeded, so a result that cannot be stored does not fail the job.
   defp result_fields(result, job) do

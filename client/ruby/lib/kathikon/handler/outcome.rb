@@ -81,13 +81,15 @@ module Kathikon
       when Stopped then of_stopped(attempt)
       when Undecodable then ["unknown", { reason: cut("cannot decode the arguments: #{error.message}") }]
       when Unknown then ["unknown", {}]
-      when Snooze then ["snooze", { delay_ms: [1, Settings.delay_ms(error.delay, "Snooze")].max }]
+      when Snooze then ["snooze", { delay_ms: [1, Settings.delay_ms(error.delay, "Snooze")].max, **snooze_fields(error) }]
       when Retry then failed(with_causes(error), **(error.after ? { retry_in_ms: Settings.delay_ms(error.after, "Retry") } : {}))
       when Discard then failed(with_causes(error), permanent: true)
       when *discard_on then failed(reason_of(error), permanent: true)
       else failed(reason_of(error))
       end
     end
+
+    def snooze_fields(error) = { throttle: error.throttle, reason: error.reason && cut(error.reason) }.compact
 
     # Returns the outcome for an attempt that was asked to stop. A lease that is only presumed lost is released,
     # so that an outage costs no attempt. The cluster rejects the release if the loss was real.
