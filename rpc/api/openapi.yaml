@@ -3123,6 +3123,8 @@ components:
         priority: {type: integer, format: int32}
         inserted_at_ms: {$ref: '#/components/schemas/Time'}
         scheduled_at_ms: {$ref: '#/components/schemas/Time'}
+        schedule: {type: string, description: The schedule that created the job}
+        occurrence_ms: {$ref: '#/components/schemas/Time', description: 'The time for which that schedule was due, even if the job is late'}
         trace: {$ref: '#/components/schemas/Trace'}
         args: {description: 'The arguments as they were sent, byte for byte'}
         args_text: {type: string}

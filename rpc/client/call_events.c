@@ -13,6 +13,8 @@
 #include "rpc/client/values/safe_text.h"
 
 /* After this many redirects, stay connected and let the node forward calls to the leader. */
+/* How often a client of a cluster below feature level 10 finds out whether the level has risen. */
+#define DOWNGRADE_MS  2000u
 #define REDIRECTS_MAX 3u
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
 #define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
@@ -354,6 +356,16 @@ static void record_failed_attempt(struct call_engine *calls, struct call *call,
     if (maybe_applied) call->maybe_applied = true;
 }
 
+/* Resends @call in an earlier version if the cluster has rejected that of feature level 10. */
+static bool downgrade(struct call_engine *calls, struct call *call, uint64_t now_ms)
+{
+    if (!command_want_occurrences(&call->command, false)) return false;
+    call->is_downgraded = true;
+    calls->downgraded_until_ms = now_ms + DOWNGRADE_MS;
+    open_calls_return(&calls->open, call, now_ms);
+    return true;
+}
+
 /* Retries or fails @call after an error that came from the node instead of the state machine. */
 static void on_call_error(struct call_engine *calls, struct call *call,
                           const struct wire_error *error, uint64_t now_ms)
@@ -361,6 +373,7 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     bool move = false;          /* Try another node. */
     bool maybe_applied = false; /* The call may have taken effect. */
     bool pause = true;
+    if (error->status == KTH_ERR_VERSION && downgrade(calls, call, now_ms)) return;
     switch (error->status) {
     case KTH_ERR_NOT_LEADER:
         move = true;

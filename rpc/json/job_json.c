@@ -192,6 +192,11 @@ bool claimed_json(struct json_out *out, const struct claimed_job *job, bool text
     json_add_u64(out, "attempt", job->attempt);
     put_time(out, "inserted_at_ms", job->inserted_at_ms);
     put_time(out, "scheduled_at_ms", job->scheduled_at_ms);
+    struct job_occurrence occurrence;
+    if (job_occurrence_find(job->options, &occurrence)) {
+        json_add_text(out, "schedule", occurrence.schedule);
+        json_add_u64(out, "occurrence_ms", occurrence.at_ms);
+    }
     bool good = put_args(out, &spec, text_only, unpacked);
     json_close_object(out);
     return good;

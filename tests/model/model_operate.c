@@ -78,9 +78,9 @@ void model_rerun(struct model *model, const struct command_rerun *rerun, struct 
             if (has) job_option_put(&options, kinds[i], value);
         }
         job_option_put(&options, JOB_OPTION_RERUN_OF, slice_of(rerun->of.bytes, KTH_ID_BYTES));
-        static const enum job_option later[] = {JOB_OPTION_GROUP, JOB_OPTION_NAMESPACE,
-                                                JOB_OPTION_TRACE};
-        for (size_t i = 0; i < 3; i++) {
+        static const enum job_option later[] = {JOB_OPTION_GROUP, JOB_OPTION_OCCURRENCE,
+                                                JOB_OPTION_NAMESPACE, JOB_OPTION_TRACE};
+        for (size_t i = 0; i < 4; i++) {
             bool has = job_option_find(model_slice(old->view.options), later[i], &value);
             if (has) job_option_put(&options, later[i], value);
         }

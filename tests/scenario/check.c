@@ -349,6 +349,30 @@ static void expect_job_line(struct world *world, const char *name, struct words 
     buffer_release(&answer);
 }
 
+/* expect occurrence JOB schedule=NAME|none [at=TIME] */
+static void expect_occurrence(struct world *world, struct words *words)
+{
+    const char *name = words_next(words, "the job");
+    struct job_occurrence occurrence = {.schedule = slice_text("none")};
+    struct job_export export;
+    struct buffer query;
+    struct buffer answer;
+    buffer_init(&query, KTH_COMMAND_BYTES_MAX);
+    buffer_init(&answer, KTH_RESULT_BYTES_MAX);
+    command_encode_query_export(&query, &(struct query_export){.id = world_name(world, name)->id});
+    (void)command_want_occurrences(&query, true);
+    struct result_header header = world_ask(world, &query, &answer);
+    if (header.status != KTH_OK || job_export_decode(header.body, &export) != KTH_OK) {
+        blame("'%s' cannot be exported", name);
+    }
+    (void)job_occurrence_find(slice_from(export.job.options), &occurrence);
+    want_text(words, "schedule", occurrence.schedule);
+    want_time(world, words, "at", occurrence.at_ms);
+    words_end(words);
+    buffer_release(&query);
+    buffer_release(&answer);
+}
+
 /* expect list QUEUE STATE [tag=] [worker=] job job ... */
 static void expect_list(struct world *world, struct words *words)
 {
@@ -496,6 +520,8 @@ void check_expect(struct world *world, struct words *words)
         words_end(words);
     } else if (strcmp(what, "batch") == 0) {
         expect_batch(world, words);
+    } else if (strcmp(what, "occurrence") == 0) {
+        expect_occurrence(world, words);
     } else if (strcmp(what, "checkpoint") == 0) {
         expect_checkpoint(world, words);
     } else if (strcmp(what, "group") == 0) {

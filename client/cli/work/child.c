@@ -19,7 +19,7 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/base/text.h"
 
-#define SETTINGS     7
+#define SETTINGS     9
 #define SETTING_SIZE (KTH_WORKER_NAME_MAX + 32)
 
 static void close_fd(int *fd)
@@ -35,6 +35,10 @@ static void write_settings(const struct kth_claimed *job, char settings[SETTINGS
     char id[KTH_ID_TEXT_SIZE];
     char batch[KTH_ID_TEXT_SIZE] = "";
     const char *group = kth_claimed_group(job);
+    char occurrence[24] = "";
+    uint64_t occurrence_ms;
+    const char *schedule = kth_claimed_schedule(job, &occurrence_ms);
+    if (schedule != NULL) (void)snprintf(occurrence, sizeof occurrence, "%" PRIu64, occurrence_ms);
     kth_id_format(&job->id, id);
     if (!kth_id_is_zero(&job->batch)) kth_id_format(&job->batch, batch);
     (void)snprintf(settings[0], SETTING_SIZE, "KATHIKON_JOB_ID=%s", id);
@@ -44,6 +48,9 @@ static void write_settings(const struct kth_claimed *job, char settings[SETTINGS
     (void)snprintf(settings[4], SETTING_SIZE, "KATHIKON_TOKEN=%" PRIu64, job->token);
     (void)snprintf(settings[5], SETTING_SIZE, "KATHIKON_BATCH=%s", batch);
     (void)snprintf(settings[6], SETTING_SIZE, "KATHIKON_GROUP=%s", group == NULL ? "" : group);
+    (void)snprintf(settings[7], SETTING_SIZE, "KATHIKON_SCHEDULE=%s",
+                   schedule == NULL ? "" : schedule);
+    (void)snprintf(settings[8], SETTING_SIZE, "KATHIKON_OCCURRENCE_MS=%s", occurrence);
 }
 
 /* Forks the watchdog and returns true on success. All signals are blocked during the fork, so that

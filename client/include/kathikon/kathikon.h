@@ -760,6 +760,12 @@ KTH_API KTH_MUST enum kth_status kth_schedule_pause(struct kth_client *client, c
 KTH_API KTH_MUST enum kth_status kth_schedule_run(struct kth_client *client, const char *name,
                                                   struct kth_id *id_inout, uint8_t *state_out);
 
+/* Returns the name of the schedule that created a job from a claim or kth_task_job(), or NULL. The
+ * string lives as long as the job's other strings. Unless @occurrence_ms_out is NULL, it receives the
+ * time for which the schedule was due, even if the job is late, or 0. */
+KTH_API const char *kth_claimed_schedule(const struct kth_claimed *job,
+                                         uint64_t *occurrence_ms_out);
+
 #define KTH_SCHEDULE_PAST 16
 
 struct kth_schedule_past {

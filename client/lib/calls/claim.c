@@ -1,6 +1,7 @@
 /* claim.c - Claims jobs under leases. A retried claim reuses its sequence number, so the cluster
  * returns the same jobs again if the first response was lost. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/lib/core/lists.h"
 #include "client/lib/core/rules.h"
@@ -35,6 +36,27 @@ const char *kth_claimed_group(const struct kth_claimed *job)
     if (job == NULL || job->meta == NULL) return NULL;
     const char *group = (const char *)job->meta + job->meta_size + 1;
     return group[0] == '\0' ? NULL : group;
+}
+
+static struct job_occurrence occurrence_of(struct slice options)
+{
+    struct job_occurrence occurrence = {.at_ms = 0};
+    if (options.size > 0) (void)job_occurrence_find(options, &occurrence);
+    return occurrence;
+}
+
+/* The schedule's name follows the group's key and its NUL. */
+const char *kth_claimed_schedule(const struct kth_claimed *job, uint64_t *occurrence_ms_out)
+{
+    if (occurrence_ms_out != NULL) *occurrence_ms_out = 0;
+    if (job == NULL || job->meta == NULL) return NULL;
+    const char *group = (const char *)job->meta + job->meta_size + 1;
+    const char *schedule = group + strlen(group) + 1;
+    if (schedule[0] == '\0') return NULL;
+    if (occurrence_ms_out != NULL) {
+        *occurrence_ms_out = occurrence_of(client_claimed_record(job).options).at_ms;
+    }
+    return schedule;
 }
 
 /* Likewise, the size of the encoded options and their bytes follow the arguments and their NUL. */
@@ -104,6 +126,7 @@ static bool take_claimed(struct reader *reader, void *to, char **texts)
     };
     claimed->meta = text_put(texts, meta_of(&job));
     (void)text_put(texts, group_of(&job)); /* See kth_claimed_group(). */
+    (void)text_put(texts, occurrence_of(job.options).schedule);
     put_args(texts, &job, claimed);
     put_options(texts, job.options);
     (void)job_batch_find(job.options, &claimed->batch);

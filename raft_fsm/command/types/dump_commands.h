@@ -11,6 +11,7 @@
 /* QUERY_EXPORT returns the record of one job; see job_export.h. */
 struct query_export {
     struct kth_id id;
+    bool with_occurrence; /* Set by the decoder for version 2. */
 };
 #define FIELDS_query_export(F) F(id, id)
 

@@ -123,7 +123,9 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_WAIT: command_encode_query_wait(to, &wait); return true;
     case QUERY_BATCH: command_encode_query_batch(to, &batch); return true;
     case QUERY_JOB: command_encode_query_job(to, &job); return true;
-    case QUERY_EXPORT: command_encode_query_export(to, &(struct query_export){job.id}); return true;
+    case QUERY_EXPORT:
+        command_encode_query_export(to, &(struct query_export){.id = job.id});
+        return true;
     case QUERY_JOB_ROW:
         command_encode_query_job_row(to, &(struct query_job_row){job.id});
         return true;

@@ -14,6 +14,8 @@
     X(claim_2)              \
     X(claim_3)              \
     X(claim_4)              \
+    X(claim_5)              \
+    X(query_export_2)       \
     X(complete)             \
     X(fail)                 \
     X(snooze)               \

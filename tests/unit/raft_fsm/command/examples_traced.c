@@ -72,6 +72,18 @@ void example_claim_3(struct buffer *to)
     command_encode_claim(to, &claim);
 }
 
+void example_claim_5(struct buffer *to)
+{
+    example_claim(to);
+    command_raise_version(to, CLAIM_VERSION_OCCURRENCE);
+}
+
+void example_query_export_2(struct buffer *to)
+{
+    example_query_export(to);
+    (void)command_want_occurrences(to, true);
+}
+
 void example_claim_4(struct buffer *to)
 {
     const struct command_claim receive = {.session = example_id(0x50),

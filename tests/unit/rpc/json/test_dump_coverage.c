@@ -139,6 +139,24 @@ static void add_holder(struct fixture *fx)
     assert_int_equal(fx_retry_in(fx, 220, claimed.job[0].token, 60000), KTH_OK);
 }
 
+static void add_occurrence(struct fixture *fx)
+{
+    struct buffer job;
+    const struct command_schedule_run run = {.name = slice_text("nightly"), .id = fx_id(230)};
+    buffer_init(&job, KTH_COMMAND_BYTES_MAX);
+    schedule_job_encode(&job, &(struct job_spec){.worker = slice_text("report")});
+    const struct command_schedule_set set = {.name = run.name,
+                                             .cron = slice_text("@daily"),
+                                             .missed = SCHEDULE_MISSED_ONCE,
+                                             .overlap = SCHEDULE_OVERLAP_ALLOW,
+                                             .job = buffer_slice(&job)};
+    command_encode_schedule_set(fx_next(fx), &set);
+    buffer_release(&job);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    command_encode_schedule_run(fx_next(fx), &run);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
 /* Adds the jobs for what every_record_make() does not use. A new item that dumps carry goes here. */
 static void add_later_features(struct fixture *fx)
 {
@@ -162,6 +180,7 @@ static void add_later_features(struct fixture *fx)
     assert_int_equal(fx_apply(fx), KTH_OK);
     add_checkpoint(fx);
     add_holder(fx);
+    add_occurrence(fx);
     fx_pass(fx, 1000);
     (void)fx_tick(fx);
 }
@@ -204,6 +223,7 @@ static void dump_job(struct fixture *from, const struct kth_id *id, struct buffe
     struct slice body;
     struct json_out out;
     command_encode_query_export(fx_query(from), &(struct query_export){.id = *id});
+    assert_true(command_want_occurrences(&from->query, true));
     assert_int_equal(fx_ask(from, &body), KTH_OK);
     assert_int_equal(job_export_decode(body, &export), KTH_OK);
     struct slice stored = slice_of(job->args.data, job->args.size);
