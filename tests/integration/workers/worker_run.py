@@ -109,6 +109,9 @@ class Run:
         args = self.row.get("args_text", {})
         job = {"worker": name.partition("@")[0], "queue": queue, "args_text": args if isinstance(args, str) else args.get(name, "{}"),
                "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch, **more}
+        if self.row.get("scheduled"):
+            await node.call("PUT", f"/v1/schedules/{queue}", {"cron": "@yearly", "job": job})
+            return (await node.call("POST", f"/v1/schedules/{queue}/run"))["id"]
         return (await node.call("POST", "/v1/jobs", job))["id"]
 
     async def add(self, name, **more):

@@ -182,6 +182,8 @@ export class Lease {
       tags: claimed.tags,
       batch: claimed.batch,
       group: claimed.group,
+      schedule: claimed.schedule,
+      occurrence: claimed.schedule && new Date(claimed.occurrence_ms),
       args: args === undefined || args === null || args === "" ? {} : args,
       meta: payload(claimed, "meta"),
       before: (options) => paged((cursor) => this.fetchBefore(cursor), options),

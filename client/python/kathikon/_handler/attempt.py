@@ -7,6 +7,7 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
+from datetime import datetime, timezone
 from typing import Any
 
 from .._base.logs import log
@@ -19,7 +20,7 @@ from .checkpoint import Checkpoint, MemoryStore, Store
 from .results import Pages, Results
 from .transactions import HookTransaction, Transaction, of_django
 
-FIELDS = "id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "group", "args", "meta"
+FIELDS = "id", "worker", "queue", "attempt", "max_attempts", "tags", "batch", "group", "schedule", "args", "meta"
 
 _enclosing_steps: ContextVar[tuple[str, ...]] = ContextVar("kathikon.steps", default=())  # see Attempt._open_steps
 
@@ -53,6 +54,7 @@ class Attempt:
         self.tags: list[str] = job["tags"]
         self.batch: str | None = job.get("batch")
         self.group: str | None = job.get("group")
+        self.schedule: str | None = job.get("schedule")  # the schedule that created the job
         self.args: Any = job.get("args")
         self.meta: Any = job.get("meta")
         self.trace: str | None = job.get("trace")  # the producer's W3C trace context
@@ -73,7 +75,14 @@ class Attempt:
 
     def facts(self) -> dict[str, Any]:
         """Return the fields that a child process needs to rebuild this attempt."""
-        return {**{name: getattr(self, name) for name in FIELDS}, "token": self._token, "trace": self.trace}
+        return {**{name: getattr(self, name) for name in FIELDS}, "token": self._token, "trace": self.trace,
+                "occurrence_ms": self._claim.get("occurrence_ms")}
+
+    @property
+    def occurrence(self) -> datetime | None:
+        """The time in UTC for which the job's schedule was due, even if the job is late. None if no schedule created the job."""
+        at_ms = self._claim.get("occurrence_ms")
+        return None if at_ms is None else datetime.fromtimestamp(at_ms / 1000, timezone.utc)
 
     @property
     def stopping(self) -> bool:

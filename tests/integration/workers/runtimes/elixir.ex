@@ -9,7 +9,7 @@ limits = %{
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
-           retry-past retry-far not-json large too-large fill grow grow-many fan-out checkpoint progress steps caused
+           retry-past retry-far not-json large too-large occurrence fill grow grow-many fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
            step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect overdue
            step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails throttles)a
@@ -67,6 +67,9 @@ defmodule Handlers do
   @century 100 * 365 * 24 * 3600
 
   def perform(:grow, job), do: with({:ok, _} <- add_member(Kathikon.batch_of(job)), do: :ok)
+
+  def perform(:occurrence, %{schedule: nil, occurrence: nil}), do: {:ok, "none"}
+  def perform(:occurrence, job), do: {:ok, "#{job.schedule} #{DateTime.to_unix(job.occurrence, :millisecond)}"}
 
   def perform(:"grow-many", job) do
     options = [queue: System.fetch_env!("QUEUE") <> "-2", batch: Kathikon.batch_of(job)]

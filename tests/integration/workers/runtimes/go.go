@@ -349,6 +349,12 @@ func main() {
 	handle("not-json", returns(make(chan none), nil))
 	handle("large", returns(strings.Repeat("x", 60000), nil))
 	handle("too-large", returns(strings.Repeat("x", 70000), nil))
+	handle("occurrence", func(ctx context.Context, _ none) (any, error) {
+		if job := kathikon.Current(ctx); job.Schedule != "" {
+			return fmt.Sprint(job.Schedule, " ", job.OccurrenceMS), nil
+		}
+		return "none", nil
+	})
 	member := func(batch string) kathikon.NewJob {
 		return kathikon.NewJob{Task: "ok", Args: none{}, Options: kathikon.Options{Queue: os.Getenv("QUEUE"), Batch: batch}}
 	}

@@ -32,6 +32,18 @@ static void ok(struct kth_task *task, void *data)
     if (kth_task_result(task, "ok", 2) != KTH_OK) abort();
 }
 
+static void occurrence(struct kth_task *task, void *data)
+{
+    char text[256] = "\"none\"";
+    uint64_t at_ms;
+    (void)data;
+    const char *schedule = kth_claimed_schedule(kth_task_job(task), &at_ms);
+    if (schedule != NULL) {
+        (void)snprintf(text, sizeof text, "\"%s %llu\"", schedule, (unsigned long long)at_ms);
+    }
+    if (kth_task_result(task, text, strlen(text)) != KTH_OK) abort();
+}
+
 static void odd(struct kth_task *task, void *data)
 {
     struct kth_fail_options options;
@@ -286,6 +298,7 @@ int main(void)
                     {"retry-far", retry, 0},
                     {"not-json", not_json, 0},
                     {"too-large", too_large, 0},
+                    {"occurrence", occurrence, 0},
                     {"large", large, 0},
                     {"fill", fill, 0},
                     {"fan-out", fan_out, 0},

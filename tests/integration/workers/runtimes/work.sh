@@ -50,6 +50,7 @@ checkpoint) until_signal 'checkpoint saved' ;;
 late) until_signal 'stop seen' ;;
 not-json) printf '{\351' ;;
 too-large) printf '%70000s' x ;;
+occurrence) printf '"%s"' "${KATHIKON_SCHEDULE:-none}${KATHIKON_OCCURRENCE_MS:+ $KATHIKON_OCCURRENCE_MS}" ;;
 fill)
   printf '{"worker": "ok", "queue": "%s", "args": {}}\n' "$QUEUE" "$QUEUE" "$QUEUE" | "$KATHIKON" batch enqueue - --key "$KATHIKON_JOB_ID" || exit
   [ "$KATHIKON_ATTEMPT" -gt 1 ] || { echo interrupted >&2 && exit 1; }

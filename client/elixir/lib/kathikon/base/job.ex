@@ -34,9 +34,9 @@ defmodule Kathikon.Job do
   @derive {Inspect,
            optional:
              ~w(available_at cancelled_at completed_at inserted_at scheduled_at started_at group meta result outcome)a ++
-               ~w(lease attempts errors max_attempts priority tags options)a}
+               ~w(schedule occurrence lease attempts errors max_attempts priority tags options)a}
   defstruct [:id, :worker, :available_at, :cancelled_at, :completed_at, :inserted_at, :scheduled_at, :started_at] ++
-              [:group, :meta, :result, :outcome, :lease] ++
+              [:group, :meta, :result, :outcome, :lease, :schedule, :occurrence] ++
               [args: %{}, attempts: 0, errors: [], max_attempts: 20, priority: 0] ++
               [queue: :default, state: :available, tags: [], options: %{}]
 
@@ -44,7 +44,8 @@ defmodule Kathikon.Job do
   A job. `attempts` counts finished attempts, and `result` is the result of `perform/1`. `meta` is
   any JSON value stored with the job, and `outcome` is set by `Kathikon.insert/3`. The state
   `:gone` means that the job has finished and was removed. `lease` is internal, and so is `options`
-  except in the jobs that `Kathikon.Testing` returns.
+  except in the jobs that `Kathikon.Testing` returns. In `perform/1`, `schedule` names the schedule
+  that created the job, and `occurrence` is the time for which it was due.
   """
   @type t() :: %Kathikon.Job{
           args: map(),
@@ -57,8 +58,10 @@ defmodule Kathikon.Job do
           id: String.t(),
           inserted_at: DateTime.t() | nil,
           max_attempts: pos_integer(),
+          occurrence: DateTime.t() | nil,
           priority: non_neg_integer(),
           queue: atom(),
+          schedule: String.t() | nil,
           scheduled_at: DateTime.t() | nil,
           started_at: DateTime.t() | nil,
           state: :scheduled | :available | :executing | :retryable | :completed | :cancelled | :discarded | :gone,
@@ -388,6 +391,8 @@ defmodule Kathikon.Job do
   def from_response(fields) do
     job = %__MODULE__{
       group: fields["group"],
+      schedule: fields["schedule"],
+      occurrence: time(fields["occurrence_ms"]),
       id: fields["id"],
       worker: worker(fields["worker"]),
       queue: atom(fields["queue"]),

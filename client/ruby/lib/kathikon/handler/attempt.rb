@@ -68,6 +68,10 @@ module Kathikon
 
     def meta = @meta ||= Kathikon.payload(@claimed, "meta")
 
+    # Return the name of the schedule that created the job, and the Time for which it was due, or nil.
+    def schedule = @claimed["schedule"]
+    def occurrence = schedule && Time.at(@claimed["occurrence_ms"] / 1000r).utc
+
     # Returns the Time at which the job was enqueued. Internal to the Active Job adapter.
     def enqueued_at = Time.at(@enqueued_at_ms / 1000r)
 
