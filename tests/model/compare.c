@@ -228,6 +228,10 @@ static bool same_job(const struct fsm *fsm, const struct model *model, const str
     if (job->gone) return true;
     struct kth_job shown = job->view;
     struct buffer options;
+    uint8_t readable[KTH_OPTIONS_MAX];
+    struct slice known =
+        job_options_for_reader(model_slice(shown.options), COMMAND_VERSION_LEVEL_4, readable);
+    shown.options = (struct kth_bytes){known.data, known.size};
     uint64_t end_ms = model_retention_end_ms(model, job);
     buffer_init(&options, KTH_OPTIONS_MAX);
     if (end_ms != 0) {

@@ -169,6 +169,24 @@ TEST(a_small_ordered_job_does_not_overtake_one_that_does_not_fit)
     buffer_release(&ordered);
 }
 
+TEST(a_job_with_an_occurrence_needs_feature_level_10)
+{
+    struct pair *pair = *state;
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_occurrence_add(&options, slice_of(NULL, 0),
+                       &(struct job_occurrence){slice_text("nightly"), START_MS});
+    assert_int_equal(fx_enqueue(pair->old, 1), KTH_OK);
+    struct job_export export = export_of(pair, 1);
+    export.job.options = (struct kth_bytes){options.data, options.size};
+    assert_int_equal(import(pair, &export), IMPORT_REJECTED);
+    assert_int_equal(pair->row.status, KTH_ERR_FORMAT); /* As on a node of 0.10.0. */
+    command_encode_level(fx_next(pair->new), &(struct command_level){FEATURE_OCCURRENCES});
+    assert_int_equal(fx_apply(pair->new), KTH_OK);
+    assert_int_equal(import(pair, &export), IMPORT_STORED);
+    buffer_release(&options);
+}
+
 TEST(an_import_and_a_split_need_feature_level_4)
 {
     struct fixture *fx = fixture_new(NULL);
