@@ -1,16 +1,14 @@
 /* apply_batch.c - Commands that open, close, cancel and delete batches, and the rules for joining a
  * batch. */
+#include "raft_fsm/apply/batch_cancel.h"
 #include "raft_fsm/apply/commands.h"
 #include "raft_fsm/command/job_compare.h"
 #include "raft_fsm/state/retention.h"
-#include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_tombstone.h"
-#include "raft_fsm/view/member_scan.h"
 #include "raft_fsm/view/view.h"
 
-#define WHY_NONE   "no batch has that id"
-#define CANCEL_MAX 5000u /* The most jobs that one command scans. */
+#define WHY_NONE "no batch has that id"
 
 /* Returns true if the batch was cancelled. Feature level 1 cannot cancel batches, so at that level
  * the `need` and `when` values that mark a cancelled batch have no special meaning. */
@@ -55,8 +53,9 @@ enum kth_status batch_admits(const struct fsm *fsm, const struct kth_id *id, uin
         return KTH_ERR_NOT_FOUND;
     }
     const struct batch *batch = batch_at(&fsm->batches, slot);
-    bool cancelled = was_cancelled(fsm, batch);
-    if (batch->state == BATCH_OPEN || (slot == inside && !cancelled)) return KTH_OK;
+    bool awaits_cancel = transition_batch_awaits_cancel(fsm, batch);
+    bool cancelled = awaits_cancel || was_cancelled(fsm, batch);
+    if (batch->state == BATCH_OPEN ? !awaits_cancel : slot == inside && !cancelled) return KTH_OK;
     *why_out =
         cancelled ? "the batch was cancelled"
         : batch_has_ended(batch)
@@ -75,7 +74,9 @@ static void put_row(const struct fsm *fsm, uint16_t type, uint32_t slot, struct 
 static bool is_same(const struct fsm *fsm, const struct batch *batch,
                     const struct command_batch_open *open)
 {
-    bool same = batch->need == open->need && batch->when == open->when;
+    bool same =
+        batch->need == open->need &&
+        (open->is_when_default ? batch->when != BATCH_WHEN_FAILED : batch->when == open->when);
     if ((batch->patient != 0) != open->patient) return false;
     /* Compare the owners only if both the stored batch and the request have an owner. A batch
      * opened before feature level 3 has no owner, and neither does a request from a user who may
@@ -175,7 +176,7 @@ void apply_batch_open(struct fsm *fsm, const struct command *command, struct buf
     }
     if (status == KTH_OK && outer != SLOT_NONE &&
         batch_at(&fsm->batches, outer)->depth >= KTH_BATCH_DEPTH_MAX) {
-        status = KTH_ERR_LIMIT;
+        status = KTH_ERR_INVALID;
         why = "batches can be nested at most 8 deep";
     }
     if (status != KTH_OK) {
@@ -196,46 +197,10 @@ void apply_batch_close(struct fsm *fsm, const struct command *command, struct bu
     put_row(fsm, command->type, slot, out);
 }
 
-static void cancel_member(struct fsm *fsm, uint32_t slot)
-{
-    const struct job *job = job_at(&fsm->jobs, slot);
-    if (job->state != KTH_JOB_EXECUTING) {
-        transition_cancel(fsm, slot);
-    } else if ((job->flags & JOB_FLAG_CANCEL_REQUEST) == 0) {
-        transition_request_cancel(fsm, slot);
-    }
-}
-
-/* Cancels up to @limit members, starting at @from. Returns the size of the next cursor, or 0 if no
- * members are left. */
-static size_t cancel_members(struct fsm *fsm, uint32_t slot, uint32_t limit, struct slice from,
-                             uint8_t cursor[MEMBER_CURSOR_BYTES])
-{
-    uint32_t found[KTH_PAGE_MAX];
-    uint32_t count = 0;
-    const struct batch *batch = batch_at(&fsm->batches, slot);
-    struct member_scan scan;
-    if (batch_has_ended(batch)) return 0;
-    (void)member_scan_begin(&scan, fsm, batch, CANCEL_MAX, from);
-    scan.state_max = KTH_JOB_RETRYABLE;
-    for (uint32_t job; (job = member_scan_next(&scan)) != SLOT_NONE && !scan.jobs.full;) {
-        found[count++] = job;
-        job_scan_advance_unanchored(&scan.jobs);
-        scan.jobs.full = count == limit;
-    }
-    size_t size = member_scan_end(&scan, cursor);
-    fsm_step(fsm, CANCEL_MAX - scan.jobs.steps_left);
-    for (uint32_t i = 0; i < count; i++) {
-        cancel_member(fsm, found[i]);
-    }
-    return batch_has_ended(batch_at(&fsm->batches, slot)) ? 0 : size;
-}
-
 void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     const struct batch_members *cancel = &command->batch_members;
-    struct member_scan probe;
-    uint8_t cursor[MEMBER_CURSOR_BYTES];
+    uint8_t cursor[BATCH_CANCEL_CURSOR_MAX];
     uint32_t slot = batch_table_find(&fsm->batches, &cancel->id);
     if (slot == SLOT_NONE) {
         result_encode_status(out, command->type, KTH_ERR_NOT_FOUND, WHY_NONE);
@@ -246,16 +211,13 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
         result_encode_status(out, command->type, KTH_ERR_STATE, "the batch has already finished");
         return;
     }
-    bool at_finished =
-        fsm_has(fsm, FEATURE_CANCEL_CURSORS) && member_cursor_is_at_finished(cancel->cursor);
-    if (at_finished || !member_scan_begin(&probe, fsm, batch, 0, cancel->cursor)) {
+    if (!batch_cancel_cursor_is_valid(fsm, batch, cancel->cursor)) {
         result_encode_status(
             out, command->type, KTH_ERR_INVALID,
             "invalid cursor: use the cursor from the previous response to this command");
         return;
     }
-    if (!batch_has_ended(batch)) transition_batch_cancel(fsm, slot, cancel->cursor.size == 0);
-    size_t size = cancel_members(fsm, slot, cancel->limit, cancel->cursor, cursor);
+    size_t size = batch_cancel_step(fsm, slot, cancel, cursor);
     size_t begin = result_begin(out, command->type);
     view_batch_put(fsm, slot, COMMAND_VERSION, NULL, out);
     buffer_put_slice16(out, slice_of(cursor, size));

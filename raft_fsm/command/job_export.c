@@ -2,7 +2,6 @@
 
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/job_record.h"
-#include "raft_fsm/command/queries/operate.h"
 
 /* The kinds of extra. These numbers are stored in dumps, so they are never changed or reused. */
 enum extra {
@@ -114,10 +113,7 @@ enum kth_status job_export_decode(struct slice record, struct job_export *export
     uint8_t before = 0;
     enum kth_status status = job_record_read(record, JOB_EXPORT_VERSION, &export.job, &extras);
     if (status != KTH_OK) return status;
-    struct job_follows follows;
-    if (job_is_hidden(&export.job) || job_follows_find(options_of(&export), &follows)) {
-        return KTH_ERR_FORMAT;
-    }
+    if (job_options_are_internal(options_of(&export))) return KTH_ERR_FORMAT;
     export.version = job_record_version(record);
     while (reader_left(&extras) > 0) {
         uint8_t kind = read_u8(&extras);

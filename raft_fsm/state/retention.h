@@ -30,6 +30,12 @@ static inline void retention_needs_changed(struct fsm *fsm, const struct job *jo
 /* Call after a finished job, which may be a callback job, was imported or removed. */
 void retention_callback_changed(struct fsm *fsm, const struct kth_id *id);
 
+/* Call after the original of the rerun @id has stopped linking to it. */
+void retention_rerun_changed(struct fsm *fsm, const struct kth_id *id);
+
+/* Call with -1 before and with 1 after a change to the size of a job that stays in its list. */
+void retention_count_bytes(struct fsm *fsm, const struct job *job, int sign);
+
 /* Call after a batch has finished, and before a finished batch is removed. */
 void retention_batch_added(struct fsm *fsm, uint32_t slot);
 void retention_batch_removed(struct fsm *fsm, uint32_t slot);

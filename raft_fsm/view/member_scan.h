@@ -1,5 +1,5 @@
 /* member_scan.h - Iterates over the members of a batch that have not been removed, by queue and
- * then by state.
+ * then by state. From feature level 10 on, the batch's own list replaces this scan.
  *
  * The cursor is a u32 queue number and a u8 job state, followed by a cursor from job_scan.h. A scan
  * only reads the state. Owner thread only. */

@@ -677,8 +677,9 @@ paths:
       summary: List the upstream jobs of a job, with their results
       description: |
         For a batch's callback job, the upstream jobs are the batch's members, in creation order. For a job with `after`, they are
-        its dependencies. A rerun has the same upstream jobs as the original job. You need permission to inspect the queues of the
-        upstream jobs.
+        its dependencies. A rerun has the same upstream jobs as the original job. An upstream job that was rerun is
+        replaced by its newest copy, and counts as `gone` while that copy is unfinished. You need permission to inspect or claim from
+        the queues of the upstream jobs.
       parameters:
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -1855,12 +1856,13 @@ paths:
                 id: {$ref: '#/components/schemas/Id'}
                 note: {type: string, description: A human-readable note of up to 255 bytes}
                 need: {type: integer, format: int64, minimum: 0,
-                  description: 'The number of members that must complete for the batch to succeed. The default, 0, means all members'}
+                  description: 'The number of members that must complete for the batch to succeed. An inner batch and its callback job count as one. The default, 0, means all members'}
                 when:
                   type: string
                   enum: [ended, succeeded, failed]
                   description: |
-                    The batch outcome that triggers the callback job. The default, `ended`, creates it even if members failed
+                    The batch outcome that runs the callback job. The default is `succeeded`, with which a failed batch stores the
+                    job as cancelled. Below feature level 10, the default is `ended`
                 if_failed:
                   type: string
                   enum: [end, wait]
@@ -1890,7 +1892,9 @@ paths:
       operationId: showBatch
       tags: [batches]
       summary: Get a batch with its job counts
-      description: With `wait_ms`, the node responds when the batch has finished or the wait has elapsed.
+      description: |
+        With `wait_ms`, the node responds when the batch has finished or the wait has elapsed. The `enqueue` permission suffices, but
+        does not show the callback job's contents.
       parameters:
         - {$ref: '#/components/parameters/Wait'}
         - {$ref: '#/components/parameters/Stale'}
@@ -1913,6 +1917,67 @@ paths:
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       responses:
         '200': {$ref: '#/components/responses/Deleted'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/batches/{id}/results:
+    parameters: [{$ref: '#/components/parameters/BatchId'}]
+    get:
+      operationId: listBatchResults
+      tags: [batches]
+      summary: List the members of a batch, with their arguments and results
+      description: |
+        Each member appears once, in enqueue order. Reruns and permissions apply as in `GET /v1/jobs/{id}/before`.
+      parameters:
+        - {$ref: '#/components/parameters/Limit'}
+        - {$ref: '#/components/parameters/Cursor'}
+        - {$ref: '#/components/parameters/Payloads'}
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: A page of members
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Before'}
+              example:
+                kind: batch
+                gone: 0
+                batch: {id: 5c0e8a4b2d6f4f1a9c3b7e5d1f0a2b4c, state: open, note: import of May, members: 0, completed: 0, cancelled: 0,
+                        discarded: 0, need: 0, opened_at_ms: 1797740008014, failed: []}
+                jobs: []
+                cursor: null
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/batches/{id}/membership:
+    parameters: [{$ref: '#/components/parameters/BatchId'}]
+    post:
+      operationId: checkBatchMembership
+      tags: [batches]
+      summary: Check which jobs a batch has
+      description: A producer that finds its batch closed uses this request to verify that an earlier attempt has added the same jobs.
+      parameters: [{$ref: '#/components/parameters/Timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [jobs]
+              properties:
+                jobs: {type: array, minItems: 1, maxItems: 1000, items: {$ref: '#/components/schemas/Id'}}
+            example: {jobs: [7f2c4acf5e77819aa5e025f250779b6a]}
+      responses:
+        '200':
+          description: The jobs that the batch does not have
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [missing, removed]
+                properties:
+                  missing: {type: array, items: {type: integer, format: int32}, description: 'Their indexes in `jobs`, starting at 0'}
+                  removed: {type: integer, format: int64, description: The number of removed members. Their ids count as missing}
+              example: {missing: [0], removed: 0}
         default: {$ref: '#/components/responses/Problem'}
   /v1/batches/{id}/close:
     parameters: [{$ref: '#/components/parameters/BatchId'}]
@@ -1941,7 +2006,7 @@ paths:
       summary: Cancel a batch
       description: |
         The batch stops accepting jobs and fails, and its callback job is not created. Unfinished members are cancelled, and the
-        workers of running members are asked to stop. Nested batches continue.
+        workers of running members are asked to stop. Nested batches are cancelled too.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -3140,14 +3205,20 @@ components:
           type: integer
           format: int64
           description: |
-            The number of upstream jobs that are not listed, because they were removed or you lack permission to inspect their queues.
-            The number is exact only on the last page
+            The number of upstream jobs that are not listed, because they were removed, are running again, or are in queues
+            that you cannot read. The number is exact only on the last page
         batch: {$ref: '#/components/schemas/Batch'}
         jobs: {type: array, items: {$ref: '#/components/schemas/JobWithResult'}}
         cursor: {$ref: '#/components/schemas/Cursor'}
     JobWithResult:
       allOf: [{$ref: '#/components/schemas/JobFacts'}]
       properties:
+        args: {description: 'The arguments, in one of three forms. Only the results of a batch have them'}
+        args_text: {type: string}
+        args_base64: {type: string, contentEncoding: base64}
+        framework: {type: string}
+        task_id: {type: string}
+        task_args: {type: string}
         result: {description: 'The result that the worker reported, or `{"kathikon_dropped_result": CAUSE}` if it could not be stored'}
         result_text: {type: string}
         result_base64: {type: string, contentEncoding: base64}

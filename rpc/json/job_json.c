@@ -157,7 +157,7 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
     put_errors(out, job, form.row, form.workers);
     if (job_is_hidden(job)) {
         json_add_bool(out, "contents_hidden", true);
-    } else if (!form.row) {
+    } else if (!form.row || form.args) {
         good = put_args(out, &fields.spec, form.text_only, unpacked);
         if (good) args = job->args_raw > 0 ? buffer_slice(unpacked) : slice_from(job->args);
     }

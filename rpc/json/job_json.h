@@ -13,6 +13,7 @@ bool job_run_ms(const struct kth_job *job, uint64_t *ms_out);
 
 struct job_json_form {
     bool row;       /* Writes a short list row, which omits payloads and all errors but the last. */
+    bool args;      /* Includes the arguments in a row. */
     bool result;    /* Includes the result in a row. */
     bool found;     /* For search results: adds the start of the arguments and job_since_ms(). */
     bool text_only; /* See payload_json(). */

@@ -112,10 +112,10 @@ static void put_open(struct commands *commands, const struct model *model, struc
         open.owner = slice_text(percent(commands, 70) ? "a*" : "b");
         open.patient = percent(commands, 30);
         command_encode_batch_open_owned(to, &open);
-    } else if (percent(commands, 30)) {
-        command_encode_batch_open_patient(to, &open);
     } else {
-        command_encode_batch_open(to, &open);
+        open.patient = percent(commands, 30);
+        open.is_when_default = percent(commands, model->level >= 10 ? 30 : 2);
+        command_encode_batch_open_as_given(to, &open);
     }
     buffer_release(&job);
 }

@@ -12,6 +12,7 @@
 
 struct expected {
     uint8_t kind;
+    bool hides_unfinished;
     uint64_t gone;
     unsigned count;
     struct kth_id *ids;
@@ -19,10 +20,12 @@ struct expected {
 
 static void expect(const struct model *model, struct expected *expected, const struct kth_id *id)
 {
-    if (model_job_find(model, id) == NULL) {
+    const struct model_job *job = model_job_find(model, id);
+    if (job != NULL) job = model_newest_rerun(job);
+    if (job == NULL || (expected->hides_unfinished && job->view.state < KTH_JOB_COMPLETED)) {
         expected->gone++;
     } else {
-        expected->ids[expected->count++] = *id;
+        expected->ids[expected->count++] = job->view.id;
     }
 }
 
@@ -32,6 +35,7 @@ static void expect_members(const struct model *model, const struct model_batch *
 {
     uint64_t batches = 0;
     expected->kind = BEFORE_BATCH;
+    expected->hides_unfinished = batch->is_prevented;
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct model_job *job = model->jobs[i];
         if (job->batch == batch && !job->gone) expect(model, expected, &job->view.id);
@@ -59,8 +63,9 @@ static void expect_before(const struct model *model, const struct model_job *job
             continue;
         }
         if (!kth_id_equal(&made, &id)) continue;
-        if (batch->row.when == BATCH_WHEN_SUCCEEDED && batch->row.state == BATCH_FAILED) continue;
-        if (batch->row.when == BATCH_WHEN_FAILED && batch->row.state == BATCH_SUCCEEDED) continue;
+        bool has_failed = batch->row.state == BATCH_FAILED;
+        if (batch->row.when == BATCH_WHEN_SUCCEEDED && has_failed && !batch->is_prevented) continue;
+        if (batch->row.when == BATCH_WHEN_FAILED && !has_failed) continue;
         expect_members(model, batch, i, expected);
         return;
     }
@@ -129,6 +134,7 @@ bool compare_before(const struct fsm *fsm, const struct model *model)
         if (job->gone || !wanted) continue;
         expected.kind = BEFORE_NOTHING;
         expected.gone = expected.count = 0;
+        expected.hides_unfinished = false;
         expect_before(model, job, &expected);
         same = same_rows(fsm, &job->view.id, &expected);
         if (!same) (void)fprintf(stderr, "what came before job %u of the model differs\n", i);

@@ -83,13 +83,16 @@ struct model_job {
     bool is_prefetched;    /* These flags describe the latest lease. */
     bool is_isolated;
     bool is_receive;
-    bool is_cancelling;         /* The cancel of its batch covers the job. */
-    bool has_explicit_limit;    /* Its queue had set 20 attempts. */
-    struct model_job *follows;  /* The holder of its key that it waits for, or NULL. */
-    bool is_restart;            /* That holder was already being cancelled. */
-    bool is_replaced;           /* A newer job with its key has cancelled it. */
-    bool is_dropped;            /* A relayed duplicate that has left only a tombstone. */
-    struct kth_id duplicate_of; /* The holder, if it was cancelled or dropped as a duplicate. */
+    bool is_cancelling;             /* The cancel of its batch covers the job. */
+    bool has_explicit_limit;        /* Its queue had set 20 attempts. */
+    struct model_job *follows;      /* The holder of its key that it waits for, or NULL. */
+    bool is_restart;                /* That holder was already being cancelled. */
+    bool is_replaced;               /* A newer job with its key has cancelled it. */
+    bool is_dropped;                /* A relayed duplicate that has left only a tombstone. */
+    struct kth_id duplicate_of;     /* The holder, if it was cancelled or dropped as a duplicate. */
+    struct model_job *original;     /* The first original of a rerun, or NULL. */
+    struct model_job *newest_copy;  /* The newest rerun of a first original, or NULL. */
+    struct model_job *earlier_copy; /* The last rerun that had completed before that, or NULL. */
     struct error_worker workers[KTH_ERRORS_MAX]; /* One for each error. */
 };
 
@@ -133,6 +136,7 @@ struct model_member {
     struct kth_id id;  /* a job, or a batch */
     uint8_t state;     /* in which it ended; 0: it has not */
     uint64_t ended_no; /* by a counter */
+    bool is_uncounted; /* It meets no `need`. */
 };
 
 struct model_batch {
@@ -141,6 +145,10 @@ struct model_batch {
     struct slice owner;   /* a pattern of queues; empty: none */
     struct batch_row row; /* all that the outside sees */
     unsigned depth;
+    struct model_batch *outer;
+    bool counts_once;   /* It was opened at level 10. */
+    bool cancels_inner; /* It was cancelled at level 10. */
+    bool is_prevented;  /* It has stored its callback job as cancelled. */
     uint64_t idle_since_ms;
     bool is_missed; /* It was removed below level 6, so its outer batch reports a lost result. */
     struct model_member *members;

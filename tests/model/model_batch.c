@@ -99,25 +99,56 @@ static void join(struct model_batch *batch, const struct kth_id *id)
     count_all(batch);
 }
 
-static void make_job(struct model *model, const struct model_batch *batch)
+static struct model_member *member_of(const struct model_batch *batch, const struct kth_id *id);
+
+bool model_batch_awaits_cancel(const struct model_batch *batch)
+{
+    if (batch == NULL || has_ended(batch) || batch->cancels_inner) return false;
+    while (batch != NULL && !batch->cancels_inner) {
+        batch = batch->outer;
+    }
+    return batch != NULL;
+}
+
+static void mark_cancelled(const struct model *model, struct model_batch *batch)
+{
+    batch->row.need = UINT32_MAX;
+    batch->row.when = BATCH_WHEN_SUCCEEDED;
+    batch->cancels_inner = model->level >= 10;
+}
+
+/* Cancels the callback job @job, which the failure of @batch prevents. */
+static void prevent(struct model *model, const struct model_batch *batch, struct model_job *job)
+{
+    job->view.errors[job->view.error_count++] = (struct kth_job_error){
+        .at_ms = model->wall_ms, .reason = model_bytes(slice_text(BATCH_ERROR_PREVENTED))};
+    model_cancel(model, job);
+    if (batch->row.discarded > 0) job->kept.cancelled_as = CLASS_WORK;
+}
+
+static void make_job(struct model *model, struct model_batch *batch)
 {
     struct job_spec spec;
-    struct buffer content;
+    bool has_failed = batch->row.state == BATCH_FAILED;
     if (batch->row.job.size == 0) return;
-    if (batch->row.when == BATCH_WHEN_SUCCEEDED && batch->row.state == BATCH_FAILED) return;
-    if (batch->row.when == BATCH_WHEN_FAILED && batch->row.state == BATCH_SUCCEEDED) return;
+    if (batch->row.when == BATCH_WHEN_SUCCEEDED && has_failed) {
+        batch->is_prevented = model->level >= 10 && batch->row.need != UINT32_MAX;
+        if (!batch->is_prevented) return;
+    }
+    if (batch->row.when == BATCH_WHEN_FAILED && !has_failed) return;
     schedule_job_decode(batch->row.job, &spec);
     spec.id = model_free_id(model, batch_job_id(&batch->row.id));
     if (model_find_any(model, &spec.id) != NULL) return;
-    buffer_init(&content, 64);
-    buffer_put(&content, "the end of a batch", 18);
-    model_add_job(model, &spec, buffer_slice(&content));
-    buffer_release(&content);
+    model_add_job(model, &spec, slice_text("the end of a batch"));
+    /* The callback job stands for a batch that has succeeded. After a failure, neither counts. */
+    if (batch->outer != NULL && (batch->outer->counts_once || batch->is_prevented)) {
+        member_of(batch->outer, has_failed ? &spec.id : &batch->row.id)->is_uncounted = true;
+    }
+    if (batch->is_prevented) prevent(model, batch, model_find_any(model, &spec.id));
 }
 
 static void member_ended(struct model *model, struct model_batch *batch, const struct kth_id *id,
                          uint8_t state);
-static struct model_member *member_of(const struct model_batch *batch, const struct kth_id *id);
 
 /* True if the member failed, and can still be retried: it is a job that is there. */
 static bool may_come_back(const struct model *model, const struct model_batch *batch,
@@ -128,15 +159,17 @@ static bool may_come_back(const struct model *model, const struct model_batch *b
     return job != NULL && job->batch == batch && member_of(batch, &member->id) == member;
 }
 
-static bool waits_for_retries(const struct model *model, const struct model_batch *batch,
-                              uint64_t need)
+/* Returns the number of members that meet the need, or could after a retry if @with_retries is set. */
+static uint64_t score(const struct model *model, const struct model_batch *batch, bool with_retries)
 {
-    uint64_t possible = batch->row.completed;
-    if (!batch->patient || possible >= need) return false;
+    uint64_t count = 0;
     for (unsigned i = 0; i < batch->member_count; i++) {
-        possible += may_come_back(model, batch, &batch->members[i]);
+        const struct model_member *member = &batch->members[i];
+        if (member->is_uncounted && batch->row.need != 0) continue;
+        count += member->state == KTH_JOB_COMPLETED ||
+                 (with_retries && may_come_back(model, batch, member));
     }
-    return possible >= need;
+    return count;
 }
 
 static void judge(struct model *model, struct model_batch *batch)
@@ -144,8 +177,13 @@ static void judge(struct model *model, struct model_batch *batch)
     struct batch_row *row = &batch->row;
     if (row->state != BATCH_CLOSED || count_ended(batch, 0) > 0) return;
     uint64_t need = row->need == 0 ? row->members : row->need;
-    if (waits_for_retries(model, batch, need)) return;
-    row->state = row->completed >= need ? BATCH_SUCCEEDED : BATCH_FAILED;
+    bool succeeds = score(model, batch, false) >= need;
+    if (!succeeds && batch->patient && score(model, batch, true) >= need) return;
+    if (model_batch_awaits_cancel(batch)) {
+        mark_cancelled(model, batch);
+        succeeds = false;
+    }
+    row->state = succeeds ? BATCH_SUCCEEDED : BATCH_FAILED;
     row->ended_ms = model->wall_ms;
     make_job(model, batch);
     struct model_batch *outer = find(model, &row->outer);
@@ -197,6 +235,7 @@ static enum kth_status admits(const struct model *model, const struct kth_id *id
 {
     const struct model_batch *batch = find(model, id);
     if (batch == NULL) return KTH_ERR_NOT_FOUND;
+    if (model_batch_awaits_cancel(batch)) return KTH_ERR_STATE;
     if (batch->row.state == BATCH_OPEN) return KTH_OK;
     if (was_cancelled(model, &batch->row)) return KTH_ERR_STATE;
     return batch->row.state == BATCH_CLOSED && batch == inside ? KTH_OK : KTH_ERR_STATE;
@@ -256,7 +295,9 @@ void model_batch_lost(struct model *model, struct model_job *job)
 static bool is_same(struct model *model, const struct batch_row *row,
                     const struct command_batch_open *open)
 {
-    bool same = row->need == open->need && row->when == open->when;
+    bool is_same_when =
+        open->is_when_default ? row->when != BATCH_WHEN_FAILED : row->when == open->when;
+    bool same = row->need == open->need && is_same_when;
     return (same || was_cancelled(model, row)) && kth_id_equal(&row->outer, &open->outer) &&
            slice_equal(row->note, open->note) && model_same_job(model, row->job, open->job);
 }
@@ -294,6 +335,7 @@ static struct model_batch *add(struct model *model, const struct command_batch_o
     struct model_batch *batch = model_alloc(model, sizeof *batch);
     model->batches[model->batch_count++] = batch;
     batch->depth = 1;
+    batch->counts_once = model->level >= 10;
     batch->idle_since_ms = model->wall_ms;
     batch->patient = open->patient;
     batch->owner = model_copy(model, open->owner);
@@ -301,7 +343,7 @@ static struct model_batch *add(struct model *model, const struct command_batch_o
         .id = open->id,
         .opened_ms = model->wall_ms,
         .need = open->need,
-        .when = open->when,
+        .when = open->is_when_default ? BATCH_WHEN_SUCCEEDED : open->when,
         .state = BATCH_OPEN,
         .note = model_copy(model, open->note),
         .job = model_copy(model, open->job),
@@ -344,7 +386,7 @@ static void apply_open(struct model *model, const struct command_batch_open *ope
     } else if (!kth_id_is_zero(&open->outer)) {
         status = admits(model, &open->outer, model_batch_inside(model, &open->member_lease));
         if (outer != NULL && status == KTH_OK && outer->depth == KTH_BATCH_DEPTH_MAX) {
-            status = KTH_ERR_LIMIT;
+            status = KTH_ERR_INVALID;
         }
     }
     if (status != KTH_OK) {
@@ -355,6 +397,7 @@ static void apply_open(struct model *model, const struct command_batch_open *ope
         batch = add(model, open);
         if (outer != NULL) {
             batch->row.outer = open->outer;
+            batch->outer = outer;
             batch->depth = outer->depth + 1;
             join(outer, &open->id);
         }
@@ -387,7 +430,6 @@ static bool cancel_members(struct model *model, const struct model_batch *batch,
     for (unsigned i = 0; i < count; i++) {
         struct model_job *job = model_find_any(model, &jobs[i]->view.id);
         if (job->batch != batch) continue;
-        job->is_cancelling = model->level >= 8;
         if (members++ >= limit) continue;
         if (job->view.state == KTH_JOB_EXECUTING) {
             model_request_cancel(model, job);
@@ -397,6 +439,37 @@ static bool cancel_members(struct model *model, const struct model_batch *batch,
     }
     free(jobs);
     return members >= limit;
+}
+
+static void cancel_batch(struct model *model, struct model_batch *batch)
+{
+    mark_cancelled(model, batch);
+    for (unsigned i = 0; i < model->job_count; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->batch == batch && job->view.state < KTH_JOB_COMPLETED) {
+            job->is_cancelling = model->level >= 8;
+        }
+    }
+    close_batch(model, batch);
+    judge(model, batch); /* it may have waited for retries alone */
+}
+
+/* Cancels up to *@left members in enqueue order, and then continues with each inner batch. */
+static void cancel_tree(struct model *model, const struct model_batch *batch, uint32_t *left)
+{
+    for (unsigned i = 0; i<model->job_count && * left> 0; i++) {
+        struct model_job *job = model->jobs[i];
+        if (job->batch != batch || job->view.state >= KTH_JOB_COMPLETED) continue;
+        if (job->view.cancel_requested) continue;
+        (job->view.state == KTH_JOB_EXECUTING ? model_request_cancel : model_cancel)(model, job);
+        (*left)--;
+    }
+    for (unsigned i = 0; i<model->batch_count && * left> 0; i++) {
+        struct model_batch *inner = model->batches[i];
+        if (inner->outer != batch || has_ended(inner)) continue;
+        cancel_batch(model, inner);
+        cancel_tree(model, inner, left);
+    }
 }
 
 static void apply_batch_cancel(struct model *model, const struct batch_members *cancel,
@@ -415,13 +488,14 @@ static void apply_batch_cancel(struct model *model, const struct batch_members *
         result_encode_status(results, COMMAND_BATCH_CANCEL, status, NULL);
         return;
     }
-    if (!has_ended(batch)) {
-        batch->row.need = UINT32_MAX;
-        batch->row.when = BATCH_WHEN_SUCCEEDED;
-        close_batch(model, batch);
-        judge(model, batch); /* it may have waited for retries alone */
+    uint32_t left = cancel->limit;
+    if (!has_ended(batch)) cancel_batch(model, batch);
+    if (!has_ended(batch) && model->level >= 10) {
+        cancel_tree(model, batch, &left);
+    } else if (!has_ended(batch) && cancel_members(model, batch, cancel->limit)) {
+        left = 0;
     }
-    bool is_cut = !has_ended(batch) && cancel_members(model, batch, cancel->limit);
+    bool is_cut = left == 0;
     size_t begin = result_begin(results, COMMAND_BATCH_CANCEL);
     put_released_row(results, batch);
     if (!is_cut) buffer_put_u16(results, 0);

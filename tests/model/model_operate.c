@@ -22,6 +22,7 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
         job->is_restart = job->follows != NULL && model_key_is_stopping(model, job->follows);
         if (job->follows == NULL) model_key_regain(model, job);
         job->is_replaced = false;
+        job->newest_copy = job->earlier_copy = NULL;
         job->duplicate_of = (struct kth_id){{0}};
         if (!keep_attempts) job->view.attempts = 0;
         job->started = false;
@@ -57,6 +58,29 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
         model_retry_job(model, job, (retry->flags & RETRY_KEEP_ATTEMPTS) != 0, retry->is_strict);
     }
     model_put_moved(model, results, COMMAND_RETRY, status, job);
+}
+
+const struct model_job *model_newest_rerun(const struct model_job *job)
+{
+    const struct model_job *copy = job->newest_copy;
+    if (copy != NULL && copy->view.state > KTH_JOB_COMPLETED) copy = job->earlier_copy;
+    if (copy == NULL) return job;
+    return !copy->gone && copy->view.state == KTH_JOB_COMPLETED ? copy : NULL;
+}
+
+static void link_copy(struct model *model, const struct command_rerun *rerun)
+{
+    struct model_job *of = model_find_any(model, &rerun->of);
+    struct model_job *copy = model_find_any(model, &rerun->id);
+    copy->original = of;
+    if (model->level < 10) return;
+    struct model_job *first = of->original != NULL ? of->original : of;
+    if (first->gone) return;
+    copy->original = first;
+    if (first->newest_copy != NULL && first->newest_copy->view.state == KTH_JOB_COMPLETED) {
+        first->earlier_copy = first->newest_copy;
+    }
+    first->newest_copy = copy;
 }
 
 void model_rerun(struct model *model, const struct command_rerun *rerun, struct buffer *results)
@@ -96,6 +120,7 @@ void model_rerun(struct model *model, const struct command_rerun *rerun, struct 
             .lease_ms = old->view.lease_ms,
         };
         status = model_enqueue(model, &spec, slice_of(rerun->of.bytes, KTH_ID_BYTES), NULL, &state);
+        if (status == KTH_OK) link_copy(model, rerun);
         if (status == KTH_OK && old->payload != 0) {
             model_find_any(model, &rerun->id)->payload = old->payload;
         }

@@ -281,6 +281,12 @@ void model_batch_join(struct model *model, struct model_job *job);
 void model_batch_moved(struct model *model, struct model_job *job);
 void model_batch_lost(struct model *model, struct model_job *job); /* it was removed */
 
+/* Returns true if the cancel of an enclosing batch has yet to reach @batch, which may be NULL. */
+bool model_batch_awaits_cancel(const struct model_batch *batch);
+
+/* Returns the job whose outcome a downstream job reads for @job, or NULL if that counts as missing. */
+const struct model_job *model_newest_rerun(const struct model_job *job);
+
 /* Jobs that running batches will make. */
 unsigned model_reserved(const struct model *model);
 

@@ -32,13 +32,23 @@ bool model_callback_may_run(const struct model *model, const struct model_batch 
            (!is_finished(job) || job->view.state == KTH_JOB_DISCARDED);
 }
 
+static bool awaits_repair(const struct model *model, const struct model_batch *batch)
+{
+    const struct kth_id id = batch_job_id(&batch->row.id);
+    const struct model_job *job = model_job_find(model, &id);
+    return batch->is_prevented && job != NULL && job->view.state == KTH_JOB_CANCELLED;
+}
+
 static uint64_t member_pin_end(const struct model *model, const struct kth_id *id)
 {
     for (unsigned i = 0; i < model->batch_count; i++) {
         const struct model_batch *batch = model->batches[i];
         const struct batch_row *row = &batch->row;
         if (batch->deleted || row->job.size == 0 || !kth_id_equal(&row->id, id)) continue;
-        if (row->state >= BATCH_SUCCEEDED && !model_callback_may_run(model, batch)) return 0;
+        if (row->state >= BATCH_SUCCEEDED) {
+            return model_callback_may_run(model, batch) || awaits_repair(model, batch) ? UINT64_MAX
+                                                                                       : 0;
+        }
         bool is_idle = row->members == row->completed + row->cancelled + row->discarded;
         if (row->state != BATCH_OPEN || !is_idle) return UINT64_MAX;
         return batch->idle_since_ms + model->options.retention_ms;
@@ -78,6 +88,23 @@ bool model_holds_timed_key(const struct model *model, const struct model_job *jo
            !model_key_yields(model, job);
 }
 
+static bool is_linked_rerun(const struct model_job *job)
+{
+    const struct model_job *first = job->original;
+    return first != NULL && !first->gone &&
+           (first->newest_copy == job || first->earlier_copy == job);
+}
+
+static bool is_needed_rerun(const struct model *model, const struct model_job *job)
+{
+    const struct model_job *first = job->original;
+    if (job->view.state != KTH_JOB_COMPLETED || !is_linked_rerun(job)) return false;
+    bool is_member = first->batch != NULL && !first->batch->deleted;
+    return pin_end(model, first, CLASS_DEPENDENCY) > model->wall_ms ||
+           pin_end(model, first, CLASS_DEAD_INPUT) > model->wall_ms ||
+           (is_member && pin_end(model, first, CLASS_MEMBER) > model->wall_ms);
+}
+
 static enum model_class classify(const struct model *model, const struct model_job *job)
 {
     bool is_member = job->batch != NULL && !job->batch->deleted;
@@ -92,6 +119,7 @@ static enum model_class classify(const struct model *model, const struct model_j
     if (model_holds_timed_key(model, job)) return CLASS_KEY;
     if (is_awaited) return own;
     if (pin_end(model, job, CLASS_DEPENDENCY) > model->wall_ms) return CLASS_DEPENDENCY;
+    if (is_needed_rerun(model, job)) return CLASS_DEPENDENCY;
     if (is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms) return CLASS_MEMBER;
     bool is_input = model->level >= 7 && pin_end(model, job, CLASS_DEAD_INPUT) > model->wall_ms;
     return is_input ? CLASS_DEAD_INPUT : own;
@@ -289,6 +317,7 @@ static struct victim first_released(const struct model *model)
         struct model_job *job = model->jobs[i];
         if (job->gone || job->kept.as < CLASS_DEAD_INPUT || job->kept.as > CLASS_CAUSE) continue;
         uint64_t end_ms = pin_end(model, job, job->kept.as);
+        if (job->kept.as == CLASS_DEPENDENCY && is_linked_rerun(job)) end_ms = UINT64_MAX;
         if (next.job == NULL || end_ms < next.due_ms ||
             (end_ms == next.due_ms && job->order < next.job->order)) {
             next = (struct victim){job, end_ms, CLASS_NONE};

@@ -24,11 +24,11 @@ const struct named *take_member(struct world *world, struct words *words, struct
 
 static uint8_t take_when(struct words *words)
 {
-    static const char *const texts[] = {"ended", "succeeded", "failed"};
+    static const char *const texts[] = {"ended", "succeeded", "failed", "default"};
     const char *when = words_take(words, "when");
     uint8_t i = 0;
     while (when != NULL && strcmp(texts[i], when) != 0) {
-        if (++i == 3) blame("when is ended, succeeded or failed");
+        if (++i == 4) blame("when is ended, succeeded, failed or default");
     }
     return i;
 }
@@ -55,6 +55,9 @@ void put_batch(struct world *world, struct words *words)
     open.id = batch->id;
     open.need = need == NULL ? 0 : (uint32_t)parse_number(need);
     open.when = take_when(words);
+    open.is_when_default = open.when > BATCH_WHEN_FAILED;
+    if (open.is_when_default) open.when = BATCH_WHEN_ENDED;
+    open.patient = if_failed != NULL;
     open.note = slice_text(note == NULL ? "" : note);
     buffer_init(&job, KTH_COMMAND_BYTES_MAX);
     if (then != NULL) {
@@ -67,12 +70,9 @@ void put_batch(struct world *world, struct words *words)
     open.job = buffer_slice(&job);
     if (owner != NULL) {
         open.owner = slice_text(owner);
-        open.patient = if_failed != NULL;
         command_encode_batch_open_owned(&world->commands, &open);
-    } else if (if_failed != NULL) {
-        command_encode_batch_open_patient(&world->commands, &open);
     } else {
-        command_encode_batch_open(&world->commands, &open);
+        command_encode_batch_open_as_given(&world->commands, &open);
     }
     buffer_release(&job);
     buffer_release(&options);

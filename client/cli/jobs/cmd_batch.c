@@ -6,6 +6,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
+#include "raft_fsm/command/command.h"
 
 /* ---- Output ---- */
 
@@ -87,8 +88,19 @@ static void batch_print(const struct kth_batch *batch)
     }
 }
 
-static int batch_write(const struct cli *cli, const struct kth_batch *batch)
+/* Sets batch->job if the batch has failed and has stored its callback job as cancelled. */
+static void find_prevented_job(struct kth_client *client, struct kth_batch *batch)
 {
+    struct kth_job *job = NULL;
+    const struct kth_id id = batch_job_id(&batch->id);
+    if (batch->state != KTH_BATCH_FAILED || batch->worker[0] == '\0') return;
+    if (kth_id_is_zero(&batch->job) && kth_get(client, &id, &job) == KTH_OK) batch->job = id;
+    kth_job_free(job);
+}
+
+static int batch_write(const struct cli *cli, struct kth_batch *batch)
+{
+    find_prevented_job(cli->client, batch);
     if (cli->json) {
         output_open();
         batch_put(batch);
@@ -196,7 +208,7 @@ const struct cli_command command_batch_cancel = {
     "batch cancel", "ID...",
     "cancel a batch and its jobs\n"
     "The callback job is not created. Workers are asked to stop the batch's running jobs. Nested\n"
-    "batches are not cancelled.\n",
+    "batches are cancelled too.\n",
     NULL, cancel_run};
 
 static int delete_one(struct cli *cli, const struct kth_id *id)

@@ -88,8 +88,8 @@ static int before_run(struct cli *cli)
                     "batch that was deleted");
     }
     if ((code == CLI_OK || code == CLI_DROPPED) && page->gone > 0) {
-        cli_message("%llu jobs are missing from this list: they were deleted, or you lack "
-                    "permission to inspect them",
+        cli_message("%llu jobs are missing from this list: they were deleted, are running again, "
+                    "or you lack permission to inspect or claim them",
                     (unsigned long long)page->gone);
         code = CLI_NOT_FOUND;
     }
@@ -102,6 +102,7 @@ const struct cli_command command_before = {
     "show the results of a job's dependencies or of its batch\n"
     "For a batch's callback job, the command lists the jobs in that batch. For any other job, it\n"
     "lists the job's dependencies. Each line has the id, state, task name, and result or last\n"
-    "error. With --json, each line is an object. If some of those jobs were deleted, or you lack\n"
-    "permission to inspect them, the exit code is 3. If a result was dropped, it is 9.\n",
+    "error. With --json, each line is an object. If some of those jobs were deleted, are hidden "
+    "or\n"
+    "are running again, the exit code is 3. If a result was dropped, it is 9.\n",
     NULL, before_run};

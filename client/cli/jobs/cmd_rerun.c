@@ -310,7 +310,8 @@ static int rerun_run(struct cli *cli)
 const struct cli_command command_rerun = {
     "rerun", "ID...",
     "run a finished job again; --args corrects its arguments\n"
-    "The command enqueues a copy of each job and prints its id. The original is not changed.\n\n"
+    "The command enqueues a copy of each job and prints its id. A callback job or a dependent\n"
+    "then reads the result of an exact copy instead of the original's.\n\n"
     "A copy with other arguments or --queue keeps the task, group, priority, tags, metadata,\n"
     "attempt limit and lease. It has no unique key, batch, dependencies, expiry or checkpoint.\n",
     flags, rerun_run};

@@ -868,7 +868,10 @@ kth_session_steer(struct kth_client *client, const struct kth_id *session, int w
 enum kth_batch_when {
     KTH_BATCH_WHEN_ENDED = 0, /* Success or failure. */
     KTH_BATCH_WHEN_SUCCEEDED = 1,
-    KTH_BATCH_WHEN_FAILED = 2
+    KTH_BATCH_WHEN_FAILED = 2,
+    /* Only for a new batch: KTH_BATCH_WHEN_SUCCEEDED, or KTH_BATCH_WHEN_ENDED below feature level 10.
+     * A batch that is opened again keeps either value. Since 0.11.0. */
+    KTH_BATCH_WHEN_DEFAULT = 3
 };
 
 /* Returns the static string "ended", "succeeded" or "failed". Never returns NULL. */
@@ -890,7 +893,9 @@ struct kth_new_batch {
     struct kth_id outer;
     struct kth_id member; /* Needed if the parent batch is closed. See struct kth_new_job. */
     uint64_t member_token;
-    uint8_t when; /* enum kth_batch_when. 0: any outcome, even if jobs failed. */
+    /* enum kth_batch_when. By default, the callback job runs only after success, and a failed batch
+     * stores the job as cancelled. */
+    uint8_t when;
 };
 
 KTH_API void kth_new_batch_init(struct kth_new_batch *batch);
@@ -900,8 +905,8 @@ KTH_API void kth_new_batch_init(struct kth_new_batch *batch);
  *
  * Returns KTH_ERR_CONFLICT if the id belongs to a different batch, or KTH_ERR_BATCHES if there are
  * already 100,000 batches. Returns KTH_ERR_LIMIT if the cluster has no capacity for the callback
- * job or batches are nested more than 8 deep. Returns KTH_ERR_STATE if the parent batch is closed,
- * or KTH_ERR_NOT_FOUND if it does not exist. */
+ * job, or KTH_ERR_INVALID if batches are nested more than 8 deep. Returns KTH_ERR_STATE if the parent
+ * batch is closed, or KTH_ERR_NOT_FOUND if it does not exist. */
 KTH_API KTH_MUST enum kth_status kth_batch_open(struct kth_client *client,
                                                 struct kth_new_batch *batch);
 
@@ -934,8 +939,8 @@ KTH_API KTH_MUST enum kth_status kth_batch_open_keyed(struct kth_client *client,
 /* Adds @jobs to a keyed batch, like kth_enqueue_many(). Each job without an id gets one from
  * kth_batch_next_id(). Every attempt must therefore add the same jobs in the same order, or give
  * each job an id. Otherwise a job gets the status KTH_ERR_CONFLICT. If the batch is already filled,
- * nothing is sent, and each job gets the status KTH_ERR_EXISTS and the state 0. To detect missing
- * jobs, compare their number with the `members` from kth_batch().
+ * only the ids are checked. A member then gets the status KTH_ERR_EXISTS and the state 0, and a job
+ * that the batch does not have gets KTH_ERR_STATE.
  *
  * If a job gets the status KTH_ERR_DUPLICATE, the batch waits for the job that holds the unique
  * key. Only one thread at a time may use @keyed. Since 0.4.0. */
@@ -961,7 +966,7 @@ KTH_API KTH_MUST enum kth_status kth_batch_close(struct kth_client *client,
 
 /* Cancels a batch. The batch accepts no more members and fails without enqueuing its callback job.
  * Waiting members are cancelled, and running members get a cancellation request, as with
- * kth_cancel(). Nested batches continue. The call is idempotent and sends as many requests as
+ * kth_cancel(). Nested batches are cancelled too. The call is idempotent and sends as many requests as
  * needed.
  *
  * Returns KTH_ERR_STATE if the batch finished without being cancelled. Since 0.2.0. */
@@ -1055,7 +1060,7 @@ enum kth_before_kind {
 struct kth_before {
     int kind; /* enum kth_before_kind. */
     /* Number of jobs that are missing because they were removed or the user is not permitted to
-     * inspect their queues. The number is exact on the last page. */
+     * read their queues, or because they are running again. The number is exact on the last page. */
     uint64_t gone;
     struct kth_batch_list *batch; /* A one-element list with KTH_BEFORE_BATCH, otherwise NULL. */
     struct kth_job_list *jobs;    /* With results and errors, but without arguments. */

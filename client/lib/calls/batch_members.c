@@ -3,6 +3,7 @@
 #include <kathikon/groups.h>
 #include <stdio.h>
 
+#include "client/lib/calls/refill.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/public_jobs.h"
 #include "rpc/client/values/idempotency_key.h"
@@ -51,12 +52,15 @@ enum kth_status kth_batch_enqueue_with(struct kth_client *client, struct kth_key
         struct kth_new_job *job = &jobs[i];
         if (kth_id_is_zero(&job->id)) kth_batch_next_id(keyed, &job->id);
         job->batch = keyed->id;
-        if (!keyed->filled) continue;
-        job->status = KTH_ERR_EXISTS;
-        job->state = 0;
-        job->error[0] = '\0';
     }
-    return keyed->filled ? KTH_OK : kth_enqueue_many_with(client, jobs, rules, count);
+    if (!keyed->filled) return kth_enqueue_many_with(client, jobs, rules, count);
+    struct public_jobs all;
+    bool has_memory = public_jobs_init(&all, jobs, rules, count);
+    enum kth_status status = has_memory ? refill_check(client, &keyed->id, all.pending, count)
+                                        : client_fail(client, KTH_ERR_NOMEM, REFILL_NO_MEMORY);
+    if (has_memory) public_jobs_report(&all);
+    public_jobs_release(&all);
+    return status;
 }
 
 bool kth_new_job_join(struct kth_new_job *job, const struct kth_claimed *running)

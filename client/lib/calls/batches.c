@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/lib/calls/enqueue.h"
+#include "client/lib/calls/refill.h"
 #include "client/lib/core/lists.h"
 #include "client/lib/core/rules.h"
 #include "raft_fsm/base/assert.h"
@@ -24,7 +25,7 @@ _Static_assert((int)KTH_BATCH_WHEN_ENDED == (int)BATCH_WHEN_ENDED &&
 void kth_new_batch_init(struct kth_new_batch *batch)
 {
     if (batch == NULL) return;
-    *batch = (struct kth_new_batch){.size = sizeof *batch};
+    *batch = (struct kth_new_batch){.size = sizeof *batch, .when = KTH_BATCH_WHEN_DEFAULT};
     kth_new_job_init(&batch->job);
 }
 
@@ -53,6 +54,11 @@ static enum kth_status request_open(struct kth_client *client, struct call *call
     struct reader reader;
     struct batch_row row;
     enum kth_status status = client_request(client, call);
+    if (status == KTH_ERR_VERSION && command_lower_batch_open(&call->command)) {
+        call_reset(call);
+        /* Beginning again clears the error message. */
+        status = client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
+    }
     if (status != KTH_OK) return status;
     reader_init(&reader, call->body);
     if (!batch_row_next(&reader, &row)) return client_fail_format(client, "a batch open request");
@@ -91,15 +97,16 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
         struct command_batch_open open = {
             .id = batch->id,
             .need = batch->need,
-            .when = batch->when,
+            .when = batch->when == KTH_BATCH_WHEN_DEFAULT ? BATCH_WHEN_ENDED : batch->when,
+            .is_when_default = batch->when == KTH_BATCH_WHEN_DEFAULT && job.size > 0,
+            .patient = patient,
             .outer = batch->outer,
             .member_lease = {batch->member, batch->member_token},
             .note = slice_text(batch->note == NULL ? "" : batch->note),
             .job = buffer_slice(&job),
         };
         call_init(&call, KTH_COMMAND_BYTES_MAX);
-        (patient ? command_encode_batch_open_patient : command_encode_batch_open)(&call.command,
-                                                                                  &open);
+        command_encode_batch_open_as_given(&call.command, &open);
         if (job.failed) call.command.failed = true;
         status = request_open(client, &call, batch, opened_out);
         call_release(&call);
@@ -145,6 +152,7 @@ enum kth_status kth_batch_open_with(struct kth_client *client, struct kth_new_ba
         return client_fail(client, KTH_ERR_STATE,
                            "batch %s was cancelled; use another key to run its jobs again", id);
     }
+    refill_forget(client, &batch->id);
     *keyed_out = (struct kth_keyed_batch){.id = batch->id, .filled = !opened.is_open};
     return KTH_OK;
 }
@@ -159,7 +167,9 @@ static enum kth_status run_id(struct kth_client *client, uint16_t type, const st
 
 enum kth_status kth_batch_close(struct kth_client *client, const struct kth_id *id)
 {
-    return run_id(client, COMMAND_BATCH_CLOSE, id);
+    enum kth_status status = run_id(client, COMMAND_BATCH_CLOSE, id);
+    if (status == KTH_OK) refill_forget(client, id);
+    return status;
 }
 
 enum kth_status kth_batch_delete(struct kth_client *client, const struct kth_id *id)

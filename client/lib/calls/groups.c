@@ -5,6 +5,7 @@
 #include "client/lib/core/lists.h"
 #include "client/lib/core/rules.h"
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/queries/operate.h"
 
 _Static_assert((int)KTH_GROUP_BLOCKED_BY_LIMIT == (int)GROUP_BLOCK_LIMIT &&
                    (int)KTH_GROUP_BLOCKED_BY_ORDER == (int)GROUP_BLOCK_HOLDER &&
@@ -17,7 +18,8 @@ _Static_assert((int)KTH_GROUP_BLOCKED_BY_LIMIT == (int)GROUP_BLOCK_LIMIT &&
 static struct slice valid_options(struct kth_bytes options)
 {
     struct slice bytes = slice_of(options.data, options.size);
-    return job_options_error(bytes) == NULL ? bytes : slice_of(NULL, 0);
+    return job_options_version_error(bytes, OPTIONS_VERSION_RESULT) == NULL ? bytes
+                                                                            : slice_of(NULL, 0);
 }
 
 static struct kth_job_rules read_rules(struct slice options, struct job_expiry expiry,

@@ -7,6 +7,7 @@
 #include "raft_fsm/base/assert.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/queries/operate.h"
 #include "rpc/client/values/payload.h"
 
 _Static_assert(KTH_AFTER == KTH_AFTER_MAX, "the public constant must match limits.h");
@@ -74,7 +75,8 @@ void kth_job_free(struct kth_job *job)
 static struct slice options_of(const struct kth_job *job)
 {
     struct slice options = slice_of(job->options.data, job->options.size);
-    return job_options_error(options) == NULL ? options : slice_of(NULL, 0);
+    return job_options_version_error(options, OPTIONS_VERSION_RESULT) == NULL ? options
+                                                                              : slice_of(NULL, 0);
 }
 
 bool kth_job_batch(const struct kth_job *job, struct kth_id *batch_out)

@@ -200,6 +200,11 @@ void kth_client_close(struct kth_client *client, uint32_t timeout_ms)
     tls_free(client->tls);
     credential_release(&client->credential);
     if (client->spool_fallback.is_set) (void)close(client->spool_fallback.folder);
+    while (client->refills != NULL) {
+        struct refill *refill = client->refills;
+        client->refills = refill->next;
+        free(refill);
+    }
     free(client);
 }
 

@@ -69,6 +69,16 @@ bool fork_guard_is_foreign(const struct fork_guard *fork_guard);
 
 #define CLIENT_PROGRAM "libkathikon " KTH_VERSION /* Identifies the client in node logs. */
 
+/* What calls/refill.c remembers about a closed batch that a program fills again. */
+struct refill {
+    struct refill *next;
+    struct kth_id batch;
+    uint64_t unknown; /* The jobs so far that the batch does not have. */
+    size_t key_count;
+    size_t capacity;
+    uint64_t keys[]; /* An open-addressing set of the hashes of their unique keys. 0 is empty. */
+};
+
 struct kth_client {
     struct shared_engine engine;
     struct fork_guard fork_guard;
@@ -86,6 +96,7 @@ struct kth_client {
     /* See struct call. Only the CLI sets this. The args of a hidden schedule are then NULL. */
     bool accepts_hidden;
     struct spool_fallback spool_fallback;
+    struct refill *refills; /* Protected by engine.lock. */
     /* If set, all bulk calls count as parts of one request. Only for a single-threaded program. */
     struct call_sequence *bulk_sequence;
     char name[KTH_SESSION_NAME_MAX + 1];

@@ -131,6 +131,16 @@ enum kth_status validate_query_batch(const struct query_batch *query, const char
     return KTH_OK;
 }
 
+enum kth_status validate_query_membership(const struct query_membership *query, const char **why)
+{
+    if (kth_id_is_zero(&query->id)) return reject(WHY_ID, why);
+    size_t count = query->jobs.size / KTH_ID_BYTES;
+    if (query->jobs.size % KTH_ID_BYTES != 0 || count < 1 || count > KTH_PAGE_MAX) {
+        return reject("jobs must have 1 to 1000 ids", why);
+    }
+    return KTH_OK;
+}
+
 /* --- encode --- */
 
 void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *member_lease,
@@ -148,6 +158,23 @@ void command_encode_batch_open_patient(struct buffer *to, const struct command_b
     size_t at = to->size;
     command_encode_batch_open(to, open);
     if (!to->failed) to->data[at + HEADER_VERSION] = BATCH_OPEN_VERSION;
+}
+
+void command_encode_batch_open_as_given(struct buffer *to, const struct command_batch_open *open)
+{
+    size_t at = to->size;
+    (open->patient ? command_encode_batch_open_patient : command_encode_batch_open)(to, open);
+    if (to->failed || !open->is_when_default) return;
+    to->data[at + HEADER_VERSION] =
+        open->patient ? BATCH_OPEN_VERSION_DEFAULT_PATIENT : BATCH_OPEN_VERSION_DEFAULT;
+}
+
+bool command_lower_batch_open(struct buffer *command)
+{
+    if (command->failed || command->data[HEADER_VERSION] < BATCH_OPEN_VERSION_DEFAULT) return false;
+    bool is_patient = command->data[HEADER_VERSION] == BATCH_OPEN_VERSION_DEFAULT_PATIENT;
+    command->data[HEADER_VERSION] = is_patient ? BATCH_OPEN_VERSION : COMMAND_VERSION;
+    return true;
 }
 
 void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it)
@@ -213,6 +240,8 @@ enum kth_status before_result_decode(struct slice body, struct before_result *re
     *result_out = result;
     return KTH_OK;
 }
+
+RESULT_CODEC(membership_result, it->is_member.size <= KTH_PAGE_MAX)
 
 const char *batch_state_text(int state)
 {

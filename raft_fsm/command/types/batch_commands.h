@@ -36,8 +36,10 @@ enum batch_when {
 #undef X
 };
 
-#define BATCH_OPEN_VERSION       2u
-#define BATCH_OPEN_VERSION_OWNED 3u
+#define BATCH_OPEN_VERSION                 2u
+#define BATCH_OPEN_VERSION_OWNED           3u
+#define BATCH_OPEN_VERSION_DEFAULT         4u
+#define BATCH_OPEN_VERSION_DEFAULT_PATIENT 5u
 
 /* COMMAND_BATCH_OPEN opens a batch. Repeating the command has no effect, whatever the state of the
  * batch. */
@@ -54,6 +56,9 @@ struct command_batch_open {
     /* If true, the batch does not fail while a failed member can still be retried. Implied by
      * version 2 of the command, which requires feature level 3. */
     bool patient;
+    /* The caller has not chosen `when`. A new batch gets BATCH_WHEN_SUCCEEDED, and a repeat also
+     * matches BATCH_WHEN_ENDED. Implied by versions 4 and 5, which require feature level 10. */
+    bool is_when_default;
     /* A queue pattern, such as "mail.*", that the cluster sets on a batch without a callback job.
      * Only users who may enqueue to the matching queues can use the batch. If the owner is empty,
      * any user who knows the batch id can use the batch.
@@ -88,7 +93,8 @@ struct command_batch_add {
  * COMMAND_BATCH_CANCEL cancels a batch, which then accepts no more members and creates no callback
  * job. Waiting members are cancelled, and executing members receive a cancellation request.
  *
- * QUERY_MEMBERS lists the members that have not been removed, ordered by queue and state. */
+ * QUERY_MEMBERS lists the members that have not been removed. From feature level 10 on, they are in
+ * enqueue order. QUERY_RESULTS has the same body, and always uses that order. */
 struct batch_members {
     struct kth_id id;
     uint32_t limit;      /* 1 to KTH_PAGE_MAX members. */
@@ -105,6 +111,13 @@ struct query_batch {
 };
 #define FIELDS_query_batch(F) F(id, id), F(u32, wait_ms)
 
+/* QUERY_MEMBERSHIP checks which jobs were added to a batch. */
+struct query_membership {
+    struct kth_id id;
+    struct slice jobs; /* 1 to KTH_PAGE_MAX ids. */
+};
+#define FIELDS_query_membership(F) F(id, id), F(slice16, jobs)
+
 /* Identifies which jobs QUERY_BEFORE returns as the upstream jobs of the queried job. */
 enum before_kind {
     BEFORE_NOTHING = 0,
@@ -116,6 +129,10 @@ enum before_kind {
 
 /* Returns true if a batch with the condition @when creates its callback job for this outcome. */
 bool batch_makes_job(uint8_t when, bool succeeded);
+
+/* The error of a callback job that is stored as cancelled. */
+#define BATCH_ERROR_PREVENTED \
+    "the batch failed; retry this job after its members have been repaired"
 
 /* A cancelled batch is stored with this `need` and BATCH_WHEN_SUCCEEDED. No batch can have that
  * many members, so the batch fails and creates no callback job. Clients that predate batch
@@ -140,6 +157,11 @@ void command_encode_batch_add(struct buffer *to, const struct batch_member_lease
 /* Encodes a version 2 BATCH_OPEN. Such a batch always waits for retries, regardless of
  * open->patient. */
 void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open);
+/* Encodes the version of BATCH_OPEN that open->patient and open->is_when_default call for. */
+void command_encode_batch_open_as_given(struct buffer *to, const struct command_batch_open *open);
+/* Turns a BATCH_OPEN of version 4 or 5 into the command for a cluster below feature level 10, where
+ * the default is BATCH_WHEN_ENDED. Returns false, and changes nothing, for any other version. */
+bool command_lower_batch_open(struct buffer *command);
 /* Encodes a version 3 BATCH_OPEN, which includes it->owner and it->patient. */
 void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it);
 /* Encodes COMMAND_BATCH_CLOSE or COMMAND_BATCH_DELETE. */
@@ -204,7 +226,8 @@ struct batch_row {
  * - QUERY_BATCHES: a u16 count, the rows (newest first) and a slice16 cursor.
  * - BATCH_CANCEL: one row and a slice16 cursor.
  * - BATCH_DELETE: no body.
- * - QUERY_MEMBERS: the same as QUERY_JOBS. */
+ * - QUERY_MEMBERS: the same as QUERY_JOBS.
+ * - QUERY_RESULTS: the same as QUERY_BEFORE, but the jobs have their args. */
 void batch_row_encode(struct buffer *to, const struct batch_row *it);
 bool batch_row_next(struct reader *from, struct batch_row *row_out);
 
@@ -225,5 +248,15 @@ struct before_result {
 };
 
 enum kth_status before_result_decode(struct slice body, struct before_result *result_out);
+
+struct membership_result {
+    uint64_t removed; /* The members that were removed, whose ids are no longer known. */
+    struct slice
+        is_member; /* For each id of the request, 1 if the batch has that job, or else 0. */
+};
+#define FIELDS_membership_result(F) F(u64, removed), F(slice16, is_member)
+
+void membership_result_encode(struct buffer *to, const struct membership_result *it);
+enum kth_status membership_result_decode(struct slice body, struct membership_result *result_out);
 
 #endif

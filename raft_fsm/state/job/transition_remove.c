@@ -2,6 +2,7 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/idle_queues.h"
 #include "raft_fsm/state/job/job_move.h"
+#include "raft_fsm/state/reruns.h"
 #include "raft_fsm/state/split.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_batch.h"
@@ -32,6 +33,10 @@ static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
 void transition_remove(struct fsm *fsm, uint32_t slot)
 {
     uint32_t batch = SLOT_NONE;
+    if (job_may_have_options(job_at(&fsm->jobs, slot))) {
+        reruns_forget_if_failed(fsm, slot);
+        reruns_forget_copies(fsm, slot);
+    }
     struct job *job = move_leave(fsm, slot);
     idle_queue_job_removed(fsm, job->queue);
     if ((job->flags & JOB_FLAG_KEY) != 0) keys_drop(fsm, slot, job);

@@ -75,6 +75,11 @@ void pins_count_dependent(struct fsm *fsm, const struct job *job, enum job_class
     }
 }
 
+void retention_rerun_changed(struct fsm *fsm, const struct kth_id *id)
+{
+    set_job_timer(fsm, id, JOB_CLASS_DEPENDENCY);
+}
+
 void retention_callback_changed(struct fsm *fsm, const struct kth_id *id)
 {
     if (fsm->batches.by_job.count == 0 || !hashed_id_is_v8(id)) return;

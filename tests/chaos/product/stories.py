@@ -87,7 +87,7 @@ def messages(user):
 def batch(user):
     id, callback = user.new_id(), user.job(args={"upstream": True})
     description = user.history.jobs.pop(callback.pop("id"))
-    api.call("POST", "/v1/batches", {"id": id, "job": callback})
+    api.call("POST", "/v1/batches", {"id": id, "when": "ended", "job": callback})
     members = [user.job(batch=id, **user.random.choice([{}, {}, {"group": user.name, "group_limit": 2}, DOOMED])) for _ in range(15)]
     user.send(members)
     api.call("POST", f"/v1/batches/{id}/close", {})

@@ -35,7 +35,7 @@ expect_text "$scratch/out" 'closed'
 [ $? -eq 7 ] || fail 'wait: failed is 7'
 expect_text "$scratch/out" 'cancelled     1501'
 job=$("$kathikon" --json batch show "$batch" | jq -r .job)
-[ "$("$kathikon" --json show "$job" | jq -r .worker)" = report ] || fail 'there is no completion job'
+[ "$("$kathikon" --json show "$job" | jq -r '.worker + " " + .state')" = 'report cancelled' ] || fail 'there is no cancelled callback job'
 "$kathikon" before "$job" >"$scratch/out" 2>&1
 [ $? -eq 3 ] || fail 'before: missing jobs are 3'
 expect_text "$scratch/out" '1501 jobs are missing'
@@ -92,7 +92,7 @@ passed 'a batch is cancelled with all its members'
 
 # ---- nested; list; delete ----
 outer=$("$kathikon" batch open --note outer) || fail 'batch open'
-inner=$("$kathikon" batch open --in "$outer" --need any --then part --queue parts) || fail 'batch open --in'
+inner=$("$kathikon" batch open --in "$outer" --need any --then part --when ended --queue parts) || fail 'batch open --in'
 "$kathikon" batch close "$outer" >/dev/null || fail 'batch close'
 "$kathikon" batch close "$inner" >/dev/null || fail 'batch close'
 is "$inner" .state failed || fail 'without members none can be completed'
@@ -128,12 +128,16 @@ is "$batch" '"\(.state) \(.members)"' 'open 2' || fail 'a failed run does not le
 [ "$(pages 1 2 3 4 | fill import)" = "$batch" ] || fail "the second run: $(cat "$scratch/out")"
 expect_text "$scratch/out" '2 new, 2 already existed'
 [ "$("$kathikon" --json show "$(key_id "batch:$batch:3")" | jq -r .args)" = 4 ] || fail 'the id of a member does not follow from its position'
-pages 1 2 3 4 5 | fill import >/dev/null || fail "the third run: $(cat "$scratch/out")"
-expect_text "$scratch/out" 'an earlier run has closed this batch, so no line was sent'
-expect_text "$scratch/out" "batch $batch was closed with only 4 of these 5 jobs"
+pages 1 2 3 4 5 | fill import >/dev/null && fail 'a closed batch has accepted another line'
+expect_text "$scratch/out" 'line 5: the batch was closed without this job'
 pages 1 2 3 4 | fill import >/dev/null || fail "the fourth run: $(cat "$scratch/out")"
-! grep warning "$scratch/out" || fail 'an exact repeat warns'
 is "$batch" '"\(.state) \(.members)"' 'closed 4' || fail 'a filled batch has changed'
+
+printf '[{"worker":"page","queue":"array"},\n' | fill array && fail 'an unfinished array was accepted'
+is "$(key_id array)" .state open || fail 'an unfinished array has closed its batch'
+for _ in 1 2; do
+  printf '{"worker":"page","queue":"array","unique_key":"%s"}\n' a b a | fill repeats >/dev/null || fail "a repeated key: $(cat "$scratch/out")"
+done
 
 # A member adds a job to its closed batch twice, next to a job outside the batch.
 cat >"$scratch/grow" <<'SCRIPT'

@@ -48,7 +48,7 @@ class BatchesTest(BrowserTest):
     def test_members_show_results_and_errors_and_discarded_ones_can_be_retried(self):
         ask(FLEET, "POST", "jobs", {"worker": "outsider", "queue": "images"})
         discard(claim("images", 1)[0], "not a member")
-        batch = self.make("images", 3, job={"worker": "gallery.build", "queue": "images"})
+        batch = self.make("images", 3, when="ended", job={"worker": "gallery.build", "queue": "images"})
         good, bad, last = claim("images", 3)
         ask(FLEET, "POST", f"jobs/{good['id']}/complete", {"token": good["token"], "result_text": '{"size":%s}' % NUMBER})
         discard(bad, MARKUP + "\n  at line 2")

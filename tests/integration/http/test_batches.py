@@ -1,4 +1,5 @@
 """Tests batches and their callback jobs."""
+import os
 import threading
 
 from api import FOREVER_MS, ApiTest, get, post, send
@@ -151,6 +152,30 @@ class BatchesTest(ApiTest):
         self.assertEqual((before["kind"], [job["id"] for job in before["jobs"]]), ("jobs", members[1:]))
         self.assertEqual(self.good(get(f"/v1/jobs/{members[1]}/before")), {"kind": "nothing", "gone": 0, "jobs": [], "cursor": None})
         self.refused(get(f"/v1/jobs/{members[0]}/before"), 404, "not_found")
+
+    def test_only_a_callback_job_that_asks_for_it_runs_after_a_failure(self):
+        for keys, state in ({}, "cancelled"), ({"when": "ended"}, "available"):
+            path, callback = self.open(need=1, job={"worker": "publish", "queue": self.queue}, **keys)
+            self.assertEqual(self.good(post(path + "/close"))["state"], "failed")
+            self.assertEqual(self.show(callback)["state"], state)
+
+    def test_results_have_each_member_once_with_its_arguments(self):
+        path, _ = self.open()
+        batch = path.rpartition("/")[2]
+        args = ["small", "compressible " * 500, os.urandom(40000).hex()]
+        members = [self.make(batch=batch, args=one) for one in args]
+        self.open(outer=batch)
+        first = self.good(get(path + "/results?limit=1"))
+        self.end("complete", result=7)
+        rest = self.good(get(path + "/results?cursor=" + first["cursor"]))
+        self.assertEqual([(job["id"], job["args"]) for job in first["jobs"] + rest["jobs"]], list(zip(members, args)))
+        self.assertEqual((rest["gone"], rest["cursor"], rest["batch"]["completed"]), (0, None, 1))
+        self.good(send("DELETE", "/v1/jobs/" + members[0]))
+        self.assertEqual(self.good(get(path + "/results"))["gone"], 1)
+        found = self.good(post(path + "/membership", {"jobs": [*members, self.make()]}))
+        self.assertEqual(found, {"missing": [0, 3], "removed": 1})
+        for jobs in [], members * 334:
+            self.refused(post(path + "/membership", {"jobs": jobs}), 400, "invalid", field="jobs")
 
     def test_it_may_wait_until_what_failed_is_mended(self):
         path, last = self.open(when="succeeded", if_failed="wait", job={"worker": "page", "queue": self.queue})

@@ -192,7 +192,7 @@ class StatesTest(ApiTest):
     def test_a_cancel_of_the_members_of_a_batch_spares_its_callback_job(self):
         for number, where in enumerate([{"states": [*WAITING, "executing"]}, {"state": "available"}]):
             queue = f"{self.queue}.{number}"
-            batch = post("/v1/batches", {"job": {"worker": "report", "queue": queue}}).json
+            batch = post("/v1/batches", {"when": "ended", "job": {"worker": "report", "queue": queue}}).json
             self.make(batch=batch["id"], queue=queue)
             self.good(post(f"/v1/batches/{batch['id']}/close"))
             self.assertEqual(self.finish("cancel", self.step("cancel", {"where": {"queue": queue, **where}})), (1, 0))

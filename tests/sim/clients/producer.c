@@ -1,5 +1,5 @@
 /* producer.c - A client that enqueues jobs with its own ids and retries until it gets a result.
- * Some jobs have dependencies, a group or an expiry, and some belong to a batch that the producer opens and closes. */
+ * Some jobs have dependencies, a group or an expiry, and some belong to a batch that the producer opens, and then closes or cancels. */
 #include "raft_fsm/base/features.h"
 #include "tests/sim/sim.h"
 
@@ -106,11 +106,10 @@ static void batch_open(struct actor *actor)
         .patient = feature_at(fsm_level(actor->sim->witness.whole), FEATURE_PATIENT_BATCHES) &&
                    prng_percent(&actor->prng, 30),
     };
-    if (open.patient) {
-        command_encode_batch_open_patient(actor_command(actor), &open);
-    } else {
-        command_encode_batch_open(actor_command(actor), &open);
-    }
+    open.is_when_default =
+        open.when == BATCH_WHEN_SUCCEEDED &&
+        feature_at(fsm_level(actor->sim->witness.whole), FEATURE_SUCCESS_CALLBACKS);
+    command_encode_batch_open_as_given(actor_command(actor), &open);
     actor_ask(actor, COMMAND_BATCH_OPEN, 0);
     buffer_release(&bytes);
 }
@@ -118,6 +117,13 @@ static void batch_open(struct actor *actor)
 static void batch_close(struct actor *actor)
 {
     const struct kth_id *id = &actor->sim->book.batches[actor->batch].id;
+    if (actor->batch % 5 == 0 &&
+        feature_at(fsm_level(actor->sim->witness.whole), FEATURE_MEMBER_LISTS)) {
+        const struct batch_members cancel = {.id = *id, .limit = KTH_PAGE_MAX};
+        command_encode_batch_members(actor_command(actor), COMMAND_BATCH_CANCEL, &cancel);
+        actor_ask(actor, COMMAND_BATCH_CANCEL, 0);
+        return;
+    }
     command_encode_batch_id(actor_command(actor), COMMAND_BATCH_CLOSE, id);
     actor_ask(actor, COMMAND_BATCH_CLOSE, 0);
 }
@@ -167,11 +173,11 @@ static void next(struct actor *actor)
 static void batch_answered(struct actor *actor, const struct result_header *header)
 {
     /* It may have ended at once, and be gone when the close is repeated. */
-    bool gone = header->type == COMMAND_BATCH_CLOSE && header->status == KTH_ERR_NOT_FOUND;
+    bool gone = header->type != COMMAND_BATCH_OPEN && header->status == KTH_ERR_NOT_FOUND;
     if (header->status != KTH_OK && !gone) {
         sim_fail(actor->sim, "I1", "a batch was answered %s", kth_status_name(header->status));
     }
-    if (header->type == COMMAND_BATCH_CLOSE) actor->batch = 0;
+    if (header->type != COMMAND_BATCH_OPEN) actor->batch = 0;
     actor_pause(actor, actor->sim->plan.think_ms_max);
 }
 

@@ -307,4 +307,52 @@ TEST(from_level_4_a_cancel_rejects_a_cursor_that_points_at_finished_members)
     assert_int_equal(fx_stats(fx).counts[KTH_JOB_CANCELLED], 1);
 }
 
+/* Mixes the 10 members of batch 100 with the 6,000 members of batch 101. */
+static void fill_at_level_10(struct fixture *fx)
+{
+    fx->unchecked = true;
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_MEMBER_LISTS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    (void)open_batch(fx, 100);
+    (void)open_batch(fx, 101);
+    for (uint64_t n = 1; n <= 6010; n++) {
+        put_member(fx, 1000 + n, n % 601 == 0 ? 100 : 101, "default");
+    }
+}
+
+TEST(the_cost_of_a_listing_and_of_a_cancel_depends_only_on_the_batch)
+{
+    struct fixture *fx = *state;
+    struct fx_cursor cursor = {.size = 0};
+    struct slice page;
+    fill_at_level_10(fx);
+    uint64_t steps = fsm_steps(fx->fsm);
+    const struct batch_members query = {.id = fx_id(100), .limit = KTH_PAGE_MAX};
+    command_encode_batch_members(fx_query(fx), QUERY_MEMBERS, &query);
+    assert_int_equal(fx_ask(fx, &page), KTH_OK);
+    assert_int_equal(get_u16(page.data), 10);
+    assert_false(cancel_more(fx, 100, KTH_PAGE_MAX, &cursor));
+    assert_in_range(fsm_steps(fx->fsm) - steps, 10, 300);
+    assert_int_equal(fx_stats(fx).counts[KTH_JOB_CANCELLED], 10);
+    fx_check(fx);
+}
+
+TEST(a_cancel_resumes_even_if_its_next_member_was_removed)
+{
+    struct fixture *fx = *state;
+    struct fx_cursor cursor = {.size = 0};
+    uint32_t commands = 2;
+    fill_at_level_10(fx);
+    assert_true(cancel_more(fx, 101, 500, &cursor));
+    assert_int_equal(fx_cancel(fx, 1501, 0), KTH_OK);
+    command_encode_delete(fx_next(fx), &(struct command_delete){.id = fx_id(1501)});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    while (commands < 20 && cancel_more(fx, 101, 500, &cursor)) {
+        commands++;
+    }
+    assert_int_equal(commands, 12);
+    assert_int_equal(fx_stats(fx).counts[KTH_JOB_CANCELLED], 5999);
+    fx_check(fx);
+}
+
 EACH_TEST_WITH(fixture_setup, fixture_teardown)

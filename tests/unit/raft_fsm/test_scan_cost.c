@@ -118,7 +118,7 @@ TEST(a_search_does_not_start_over_after_each_page)
 
 TEST(a_list_of_batch_members_does_not_start_over_after_each_page)
 {
-    assert_linear(MEMBERS);
+    assert_int_equal(steps_to_remove(MEMBERS, 40000), 40000 / SHARE);
 }
 
 TEST(a_list_of_dead_letters_does_not_start_over_after_each_page)

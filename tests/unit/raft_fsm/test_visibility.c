@@ -157,6 +157,11 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_HOLDER:
         command_encode_query_holder(to, &(struct query_holder){.key = name});
         return true;
+    case QUERY_MEMBERSHIP:
+        command_encode_query_membership(
+            to, &(struct query_membership){members.id, slice_of(job.id.bytes, KTH_ID_BYTES)});
+        return true;
+    case QUERY_RESULTS:
     case QUERY_BEFORE:
     case QUERY_MEMBERS: command_encode_batch_members(to, type, &members); return true;
     case QUERY_PAUSE:
@@ -222,7 +227,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 25);
+    assert_int_equal(asked, 27);
     buffer_release(&unknown);
 }
 
@@ -338,7 +343,10 @@ TEST(who_claims_may_look_at_a_job_and_who_enqueues_may_wait_for_it)
         {QUERY_JOB, COMMAND_VERB_ENQUEUE, KTH_ERR_NOT_FOUND},
         {QUERY_WAIT, COMMAND_VERB_ENQUEUE, KTH_OK},
         {QUERY_WAIT, COMMAND_VERB_CLAIM, KTH_ERR_NOT_FOUND},
-        {QUERY_BATCH, COMMAND_VERB_ENQUEUE | COMMAND_VERB_CLAIM, KTH_ERR_NOT_FOUND},
+        {QUERY_BATCH, COMMAND_VERB_ENQUEUE, KTH_OK},
+        {QUERY_BATCH, COMMAND_VERB_CLAIM, KTH_ERR_NOT_FOUND},
+        {QUERY_RESULTS, COMMAND_VERB_CLAIM, KTH_OK},
+        {QUERY_RESULTS, COMMAND_VERB_ENQUEUE, KTH_ERR_NOT_FOUND},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         const struct limited as = seer(cases[i].verbs);

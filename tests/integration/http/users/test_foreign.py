@@ -30,7 +30,9 @@ GET    /v1/jobs/%RUNNING%/cause                x?x?-
 POST   /v1/batches                             ?xxx-  {"outer": "%BATCH%"}
 POST   /v1/batches                             ?xxx-  {"outer": "%PLAIN%"}
 POST   /v1/batches                             xxxx-  {"job": {"worker": "w", "queue": "fb"}}
-GET    /v1/batches/%PLAIN%                     x?x?-
+GET    /v1/batches/%PLAIN%                     ??x?-
+GET    /v1/batches/%PLAIN%/results             x???-
+POST   /v1/batches/%PLAIN%/membership          ??x?-  {"jobs": ["%JOB%"]}
 GET    /v1/jobs?batch=%PLAIN%                  x?x?-
 POST   /v1/batches/%PLAIN%/close               ?xxx-
 POST   /v1/batches/%PLAIN%/cancel              xxx?-

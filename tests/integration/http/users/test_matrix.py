@@ -94,7 +94,9 @@ POST   /v1/declare                            -xxx.xxxxx..-x  {{"queues": {{"a":
 GET    /v1/unique?key=k                       -...........-.
 GET    /v1/batches                            -.xx..xx....-.
 POST   /v1/batches                            -x.xxx.xxxx.-x
-GET    /v1/batches/{BATCH}                    -.xx.?xx?...-.
+GET    /v1/batches/{BATCH}                    -..x.??x?...-.
+GET    /v1/batches/{BATCH}/results            -.x..?x??...-x
+POST   /v1/batches/{BATCH}/membership         -..x.??x?...-x  {{"jobs": ["{NEW}"]}}
 POST   /v1/batches/{BATCH}/close              -x.xxx?xxxx.-x
 POST   /v1/batches/{BATCH}/cancel             -xxx.xxx?x..-x
 DELETE /v1/batches/{BATCH}                    -xxx.xxx?x..-x

@@ -28,6 +28,7 @@ class CliTest(PlantedTest):
                 self.assertNotRegex(output, '"(args|args_start|result|note)"')
         self.assertEqual(json.loads(self.kathikon("--json show " + self.waiting))["unique_key"], self.key)
         for command, text in ((f"show {MESSAGE}", "App\\Refund"), ("search --task App\\Refund", MESSAGE), ("errors", "declined"), ("status", ""),
+                              (f"show {self.dead}", self.batches[0]), (f"show {self.dead}", "shop"),
                               (f"show {self.dead}", "declined"), ("cron list", QUEUE), ("batch list", self.batches[0]), ("events", QUEUE),
                               (f"batch show {self.batches[0]}", self.dead), (f"groups {QUEUE}", "shop"), ("whoami", "operate:pay.*")):
             with self.subTest(command):

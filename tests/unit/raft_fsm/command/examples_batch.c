@@ -108,6 +108,48 @@ void example_query_members(struct buffer *to)
     command_encode_batch_members(to, QUERY_MEMBERS, &query);
 }
 
+void example_query_results(struct buffer *to)
+{
+    struct batch_members query = {
+        .id = example_id(0x10), .limit = 100, .cursor = slice_text("there")};
+    command_encode_batch_members(to, QUERY_RESULTS, &query);
+}
+
+void example_query_membership(struct buffer *to)
+{
+    const struct kth_id jobs[] = {example_id(0x20), example_id(0x30)};
+    command_encode_query_membership(
+        to, &(struct query_membership){example_id(0x10), slice_of(jobs, sizeof jobs)});
+}
+
+static void put_default_open(struct buffer *to, bool patient)
+{
+    const struct kth_id outer = example_id(0x20);
+    const struct command_batch_open open = {.id = example_id(0x10),
+                                            .outer = outer,
+                                            .job = example_job_bytes(&outer),
+                                            .patient = patient,
+                                            .is_when_default = true};
+    command_encode_batch_open_as_given(to, &open);
+}
+
+void example_batch_open_4(struct buffer *to)
+{
+    put_default_open(to, false);
+}
+
+void example_batch_open_5(struct buffer *to)
+{
+    put_default_open(to, true);
+}
+
+void example_result_membership(struct buffer *to)
+{
+    size_t begin = result_begin(to, QUERY_MEMBERSHIP);
+    membership_result_encode(to, &(struct membership_result){3, slice_of("\1\0", 2)});
+    result_end(to, begin);
+}
+
 void example_result_batch(struct buffer *to)
 {
     struct batch_row row = {

@@ -129,6 +129,10 @@
     X(batch_add)            \
     X(batch_cancel)         \
     X(query_members)        \
+    X(query_results)        \
+    X(query_membership)     \
+    X(batch_open_4)         \
+    X(batch_open_5)         \
     X(query_before)         \
     X(query_batch)          \
     X(query_batches)        \
@@ -164,6 +168,7 @@
     X(result_export)       \
     X(result_import)       \
     X(result_lost_members) \
+    X(result_membership)   \
     X(result_cause)        \
     X(result_groups)       \
     X(result_queue_facts)  \

@@ -91,6 +91,10 @@ void encode_decoded(struct buffer *to, const struct command *command)
         command_encode_whole_snooze(to, &command->snooze);
         return;
     }
+    if (command->type == COMMAND_BATCH_OPEN && command->batch_open.is_when_default) {
+        command_encode_batch_open_as_given(to, &command->batch_open);
+        return;
+    }
     switch (command->type) {
 #define X(known, number, name, body, ...) \
     case known: again_##body(to, command); break;

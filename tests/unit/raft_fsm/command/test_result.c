@@ -137,6 +137,9 @@ static bool decode_whole(struct slice result)
     case COMMAND_LEVEL: return level_result_decode(header.body, &level) == KTH_OK;
     case QUERY_BACKUP: return backup_result_decode(header.body, &backup);
     case QUERY_NODE: return node_result_decode(header.body, &node);
+    case QUERY_MEMBERSHIP:
+        return membership_result_decode(header.body, &(struct membership_result){.removed = 0}) ==
+               KTH_OK;
     case QUERY_CLAIMERS:
     case QUERY_DEPENDENTS:
     case QUERY_USAGE:
