@@ -32,8 +32,8 @@ type Batch struct {
 type memberKeys struct {
 	batchID string
 	count   atomic.Int64
-	members *int         // the size of the batch when this call found it, or nil with a recorder
-	skipped atomic.Int64 // jobs that were not sent, because the batch was closed
+	unknown atomic.Int64 // jobs that the closed batch does not have
+	unique  sync.Map     // the tasks and unique keys that were added to the closed batch
 	given   sync.Map     // maps a member's random id to the key that replaced it
 }
 
@@ -41,8 +41,8 @@ type memberKeys struct {
 type NewBatch struct {
 	ID       string  `json:"id,omitempty"` // default: derived from Key, or random
 	Note     string  `json:"note,omitempty"`
-	Then     *NewJob `json:"job,omitempty"`       // callback job, run after all jobs finish, even if some failed
-	When     string  `json:"when,omitempty"`      // run Then only if the batch has "succeeded" or "failed"
+	Then     *NewJob `json:"job,omitempty"`       // callback job, run after the batch has succeeded
+	When     string  `json:"when,omitempty"`      // run Then after the batch has "failed", or has "ended" either way
 	IfFailed string  `json:"if_failed,omitempty"` // "wait" keeps the batch unfinished so failed jobs can be retried
 	Need     int     `json:"need,omitempty"`      // members that must complete for the batch to succeed; default: all
 	Outer    string  `json:"outer,omitempty"`     // id of the parent batch
@@ -71,8 +71,8 @@ func (n NewBatch) validate() error {
 // batch stays open until you call [Batch.Close]; add its jobs with [Batch.Enqueue].
 //
 // A batch with a key is not cancelled, but stays open for the next attempt. If an earlier attempt
-// has closed the batch, its enqueues send nothing and report "exists". If the batch was cancelled,
-// Batch returns [ErrConflict].
+// has closed the batch, its members report "exists", and other jobs return [ErrConflict]. So does
+// a cancelled batch.
 func (c *Client) Batch(ctx context.Context, batch NewBatch, fill func(*Batch) error) (made *Batch, err error) {
 	if made, err = c.openBatch(ctx, batch); err != nil || fill == nil {
 		return made, err
@@ -107,13 +107,9 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 	body.Member, body.Token = c.membership(ctx, batch.Outer)
 	response := struct {
 		*Batch
-		Need    int64
-		Members *int
+		Need int64
 	}{Batch: made}
 	err := c.call(ctx, request{method: http.MethodPost, path: "/v1/batches", body: body, key: batch.Key, lease: c.leaseHeader(ctx)}, &response)
-	if response.Members != nil {
-		made.Members = *response.Members
-	}
 	if err != nil || batch.Key == "" {
 		return made, err
 	}
@@ -121,7 +117,7 @@ func (c *Client) openBatch(ctx context.Context, batch NewBatch) (*Batch, error) 
 		return made, &Error{Kind: ErrConflict, Type: "cancelled",
 			Detail: fmt.Sprintf("batch %s with the key %q was cancelled; use another key to start again", made.ID, batch.Key)}
 	}
-	made.keys, made.isFilled = &memberKeys{batchID: made.ID, members: response.Members}, made.State != "open"
+	made.keys, made.isFilled = &memberKeys{batchID: made.ID}, made.State != "open"
 	return made, nil
 }
 
@@ -209,14 +205,28 @@ func (b *Batch) withKey(job NewJob) NewJob {
 	return job
 }
 
-// skip counts a job that is not sent to the closed batch, and warns about the first job beyond its
-// members.
-func (b *Batch) skip(job encodedJob) {
-	if b.keys.members != nil && b.keys.skipped.Add(1) == int64(*b.keys.members)+1 {
-		b.client.log.Warn("kathikon: the batch was closed with fewer members, so this job and any later jobs may be missing. "+
-			"Unless they were duplicates, enqueue the extra jobs in a batch with another key",
-			"batch", b.keys.batchID, "members", *b.keys.members, "job", job.ID, "task", job.Task)
+// checkMembers returns ErrConflict if the closed batch lacks more of the jobs than it has removed
+// members. A repeated unique key was never stored.
+func (b *Batch) checkMembers(ctx context.Context, jobs []encodedJob) error {
+	var found struct {
+		Missing []int
+		Removed int64
 	}
+	if err := b.client.Request(ctx, http.MethodPost, b.path("/membership"), fields{"jobs": idsOf(jobs)}, &found); err != nil {
+		return err
+	}
+	for i, job := range jobs {
+		isMissing := len(found.Missing) > 0 && found.Missing[0] == i
+		if isMissing {
+			found.Missing = found.Missing[1:]
+		}
+		_, isRepeat := b.keys.unique.LoadOrStore([2]string{job.Task, job.Unique}, true)
+		if isMissing && (job.Unique == "" || !isRepeat) && b.keys.unknown.Add(1) > found.Removed {
+			return &Error{Kind: ErrConflict, Type: "state", Job: job.NewJob,
+				Detail: fmt.Sprintf("batch %s was closed without job %s (%s); enqueue it with another batch key", b.ID, job.ID, job.Task)}
+		}
+	}
+	return nil
 }
 
 // membership returns the id and lease token of the running job when it adds to a batch. The job can
@@ -251,6 +261,12 @@ func checkDuplicate(duplicate *Error, batch *Batch) error {
 // FindBatch returns a reference to the batch with this id. It sends no request.
 func (c *Client) FindBatch(id string) *Batch { return &Batch{ID: id, client: c} }
 
+// GetBatch returns the batch with its current State and counts, or [ErrNotFound].
+func (c *Client) GetBatch(ctx context.Context, id string) (*Batch, error) {
+	found := c.FindBatch(id)
+	return found, c.Request(ctx, http.MethodGet, found.path(""), nil, found)
+}
+
 // Enqueue stores a job as a member of this batch. See [Client.Enqueue].
 func (b *Batch) Enqueue(ctx context.Context, job NewJob) (*Job[json.RawMessage], error) {
 	return enqueue[json.RawMessage](ctx, b.client, job, b)
@@ -279,9 +295,8 @@ func (b *Batch) Wait(ctx context.Context) error {
 	return b.client.waitUntilFinished(ctx, b.path(""), b, &b.State, func() string { return "see `kathikon batch show " + b.ID + "`" })
 }
 
-// Results calls the function each once per job in the batch, and stops at the first error. It skips
-// jobs that were removed or that the user may not inspect. Members still counts those jobs. The order
-// is not fixed, and a job that changes its state meanwhile can be repeated or missed.
+// Results calls the function each once per job in the batch, in enqueue order, and stops at the
+// first error. After the last job, it returns [ErrResultsGone] if some jobs are missing.
 func (b *Batch) Results(ctx context.Context, each func(*Info) error) error {
-	return eachRow(ctx, b.client.Request, "/v1/jobs", url.Values{"whole": {"true"}, "batch": {b.ID}}, asMember(each))
+	return b.client.eachResult(ctx, b.path("/results"), each)
 }

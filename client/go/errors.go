@@ -15,7 +15,7 @@ var (
 	ErrRefused        = errors.New("refused")             // the access token is invalid or lacks a permission
 	ErrNotFound       = errors.New("not found")           // the job, batch or other object does not exist
 	ErrConflict       = errors.New("conflict")            // the current state forbids the call; see Error.Type
-	ErrResultsGone    = errors.New("results are missing") // jobs were removed, or the user may not inspect them
+	ErrResultsGone    = errors.New("results are missing") // jobs were removed, are running again, or are hidden
 	ErrResultDropped  = errors.New("result was dropped")  // the job has completed, but its result was too large or not JSON
 	ErrNotEnded       = errors.New("not finished yet")    // the context was done before the job or batch finished
 )

@@ -154,8 +154,8 @@ defmodule Kathikon do
 
   ## Options
 
-    * `:then` - a callback job to run after all jobs finish, even if some failed.
-    * `:when` - `:succeeded` or `:failed`, to run the callback job only in that case.
+    * `:then` - a callback job to run after the batch has succeeded.
+    * `:when` - `:failed` or `:ended`, to run the callback job after a failure or after either outcome.
     * `:if_failed` - `:wait` keeps the batch unfinished so that failed jobs can be retried.
     * `:note` - a description for operators.
     * `:need` - the number of members that must complete for the batch to succeed. Defaults to all.
@@ -174,7 +174,7 @@ defmodule Kathikon do
       changes, so use the job that `insert/2` returns.
     * `fill` must start from the beginning, without steps or checkpoints, and stop early only by raising.
     * If `fill` fails, the batch stays open for the next attempt.
-    * If the batch is already closed, inserts send nothing and report `:exists`. If it was
+    * If the batch is already closed, its members report `:exists`, and other inserts raise. If it was
       cancelled, this function returns an error with the reason `:conflict`.
   """
   @spec batch(keyword(), (String.t() -> any())) :: {:ok, String.t()} | error()
@@ -182,8 +182,11 @@ defmodule Kathikon do
 
   @doc "Returns the id of a batch's callback job, or `nil` if it has none. The job may not exist yet."
   @spec callback_id(String.t(), keyword()) :: {:ok, String.t() | nil} | error()
-  def callback_id(batch, opts \\ []),
-    do: with({:ok, found} <- call(opts, "GET", "/v1/batches/#{batch}"), do: {:ok, found["job_id"]})
+  def callback_id(batch, opts \\ []), do: with({:ok, found} <- get_batch(batch, opts), do: {:ok, found["job_id"]})
+
+  @doc "Returns a batch's current state and counts, as `wait/2` does."
+  @spec get_batch(String.t(), keyword()) :: {:ok, map()} | error()
+  def get_batch(batch, opts \\ []), do: call(opts, "GET", "/v1/batches/#{batch}")
 
   @doc """
   Returns the id of the batch that a running job is a member of, or `nil`. The handler can insert
@@ -214,10 +217,10 @@ defmodule Kathikon do
 
   @doc """
   Returns a stream with one `%{id:, worker:, state:, result:, error:}` map for each job in a
-  batch. The order is not fixed, and a job that changes its state meanwhile can be repeated or missed.
+  batch, in enqueue order.
   If a job's result was dropped, `result` is a `Kathikon.Error` with the reason `:result_dropped`.
 
-  The stream raises `Kathikon.Error` if jobs were removed or the user may not inspect them. Pass
+  The stream raises `Kathikon.Error` if jobs were removed, are running again, or are hidden. Pass
   `partial: true` to skip missing jobs instead.
   """
   @spec results(String.t(), keyword()) :: Enumerable.t()

@@ -189,40 +189,23 @@ defmodule InsertTest do
     assert {:ok, %{"members" => 3}} = Kathikon.request("GET", "/v1/batches/#{batch}")
   end
 
-  test "a closed batch warns once about jobs beyond its members" do
-    Logs.subscribe()
-
-    for {count, warnings} <- [{2, 0}, {2, 0}, {4, 1}] do
-      jobs = for _ <- 1..count, do: Job.build(MyWorker, %{}, queue: :short)
-      {:ok, _} = Kathikon.batch([key: "short"], &Kathikon.insert_all(jobs, batch: &1))
-      {:messages, messages} = Process.info(self(), :messages)
-      assert length(for {:log, line} <- messages, line =~ "closed with only 2 members", do: line) == warnings
+  test "a closed batch accepts only its own jobs" do
+    fill = fn keys ->
+      jobs = for key <- keys, do: Job.build(MyWorker, %{}, queue: :short, unique: key)
+      Kathikon.batch([key: "short"], &Kathikon.insert_all(jobs, batch: &1))
     end
+
+    assert [{:ok, batch}, {:ok, batch}] = for(_ <- 1..2, do: fill.(~w(a b a)))
+    assert {:ok, %{"members" => 2}} = Kathikon.get_batch(batch)
+    assert_raise Kathikon.Error, ~r/was closed without/, fn -> fill.(~w(a b c)) end
   end
 
-  test "a closed batch sends no request for a nested batch" do
-    {:ok, listener} = :gen_tcp.listen(0, ip: {127, 0, 0, 1}, active: false)
-    {:ok, port} = :inet.port(listener)
-
-    for client <- [nil, Client.new(url: "http://127.0.0.1:#{port}", timeout: 1)] do
-      {:ok, _} = Kathikon.batch([key: "repeated outer"], &Kathikon.batch([outer: &1, client: client], fn _ -> :ok end))
-    end
-
-    assert :gen_tcp.accept(listener, 0) == {:error, :timeout}
-  end
-
-  test "a closed batch warns about a nested batch that it never had" do
-    fill_twice = fn ->
-      insert = &Kathikon.insert(MyWorker, %{}, queue: :short, batch: &1)
-      {:ok, _} = Kathikon.batch([key: "flat"], insert)
-      {:ok, _} = Kathikon.batch([key: "flat"], &[insert.(&1), Kathikon.batch([outer: &1], insert)])
-    end
-
-    Logs.subscribe()
-    fill_twice.()
-    {:messages, messages} = Process.info(self(), :messages)
-    assert [_] = for({:log, line} <- messages, line =~ "closed with only 1 members, so batch ", do: line)
-    assert [_] = Kathikon.Testing.recorded(fill_twice)
+  test "a closed batch rejects a nested batch that it never had" do
+    insert = &Kathikon.insert(MyWorker, %{}, queue: :short, batch: &1)
+    nest = &Kathikon.batch([outer: &1], insert)
+    for _ <- 1..2, do: assert({:ok, _} = Kathikon.batch([key: "nested"], nest))
+    {:ok, _} = Kathikon.batch([key: "flat"], insert)
+    assert {:error, %{reason: :conflict}} = Kathikon.batch([key: "flat"], nest)
   end
 
   test "a duplicate in a batch waits for the holder, or is an error on request" do

@@ -42,14 +42,14 @@ defmodule TestingTest do
   end
 
   test "a callback job is listed on request, and runs with the results of the members" do
-    fill = fn -> batch([], [%{n: 1}, %{fail: "no paper"}, %{add: 2}]) end
+    fill = fn -> batch([when: :ended], [%{n: 1}, %{fail: "no paper"}, %{add: 2}]) end
     assert length(recorded(fill)) == 3
     assert [_, _, _, %{tags: ["callback"]}] = recorded(fill, callbacks: true)
     assert %{state: :completed, result: [1, "no paper", nil, 2]} = List.last(drain(fill))
   end
 
   test "a callback job runs only if the batch's outcome calls for it" do
-    for {options, count} <- [{[when: :succeeded], 2}, {[when: :succeeded, need: 1], 3}, {[if_failed: :wait], 2}] do
+    for {options, count} <- [{[], 2}, {[need: 1], 3}, {[if_failed: :wait], 2}] do
       assert length(drain(fn -> batch(options, [%{n: 1}, %{fail: "no paper"}]) end)) == count
     end
   end

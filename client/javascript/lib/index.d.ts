@@ -231,8 +231,8 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   /**
    * Opens a batch: a group of jobs with an optional callback job, `then`.
    *
-   * By default the callback job runs once all members have finished, even if some failed or were cancelled. With `when:
-   * "succeeded"` it runs only if all members completed, and with `when: "failed"` only if some did not.
+   * By default the callback job runs only if the batch succeeds, and is otherwise stored as cancelled. With `when: "ended"`
+   * it runs after either outcome, and with `when: "failed"` only after a failure.
    *
    * With `ifFailed: "wait"`, the batch waits for failed members to be retried. It succeeds once they
    * complete, and fails if they are removed.
@@ -244,6 +244,8 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
     options?: CallOptions & {then?: NewJob<Jobs>; when?: "ended" | "succeeded" | "failed"; ifFailed?: "end" | "wait"; note?: string} & BatchOptions,
     fill?: (batch: Batch<Jobs>) => unknown,
   ): Promise<Batch<Jobs>>;
+  /** Resolves to a batch's current state and counts. Rejects with NotFound if the batch does not exist. */
+  getBatch(id: string, options?: CallOptions): Promise<Counts>;
   /**
    * Applies queue settings and schedules, and resolves to the changes. Call this once per deployment. Pauses are kept,
    * and invalid input changes nothing. With `dryRun`, the changes are only returned.
@@ -355,8 +357,8 @@ export interface BatchOptions {
    * An idempotency key, such as `job.id` in a handler. The same key opens the same batch again.
    *
    * A member without its own `key` or `id` gets a key from its position, so add the same jobs in the same order every
-   * time. That key also replaces the random id from newJob(). If the batch is already closed, its methods send no jobs
-   * and report `exists`. If the batch was cancelled, opening it rejects with Conflict.
+   * time. That key also replaces the random id from newJob(). If the batch is already closed, its members report `exists`,
+   * and other jobs reject with Conflict. So does opening a cancelled batch.
    *
    * Fill the batch from the beginning, without steps or checkpoints, and stop early only by throwing.
    */
@@ -389,12 +391,9 @@ export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
    * Rejects with TimeoutError after `timeoutMs` (no limit by default).
    */
   wait(options?: CallOptions & {timeoutMs?: number}): Promise<Counts>;
-  /**
-   * Resolves to the members' current outcomes, without waiting for them to finish. The order is not fixed, and a member that
-   * changes its state meanwhile can be repeated or missed.
-   */
+  /** Resolves to the members' current outcomes in enqueue order, without waiting for them to finish. */
   results(options?: CallOptions & ResultsOptions): Promise<Results>;
-  /** Cancels all unfinished members and asks running members to stop. The callback job does not run. */
+  /** Cancels all unfinished members and nested batches, and asks running members to stop. The callback job does not run. */
   cancel(options?: CallOptions): Promise<void>;
 }
 
@@ -473,7 +472,7 @@ export class JobFailed extends KathikonError {
 }
 /** The job has completed, but its result was too large or not JSON. */
 export class ResultDropped extends KathikonError {}
-/** Results are missing, because their jobs were removed or the client lacks permission to inspect their queues. */
+/** Results are missing, because their jobs were removed, are running again, or are in queues that the client may not read. */
 export class ResultsGone extends KathikonError {}
 /** The job or batch did not finish within the timeout. */
 export class TimeoutError extends KathikonError {}

@@ -535,7 +535,7 @@ test("recorded() runs callback jobs with their members' results", async () => {
     const fill = (batch) => batch.enqueueMany([0, 7].map((n) => ({worker: "part", args: {n}, priority: 3})));
     const then = (name) => ({worker: "total", args: {name}});
     const batch = await client.batch({then: then("enough"), need: 1}, fill);
-    await client.batch({then: then("never"), when: "succeeded"}, fill);
+    await client.batch({then: then("never")}, fill);
     assert.deepEqual([jobs[0].priority, jobs.callbacks[0].id, jobs.callbacks.length], [3, batch.callbackId, 2]);
     await assert.rejects(jobs.run(worker), /zero/);
     await jobs.run(worker, {callbacks: true});

@@ -170,14 +170,13 @@ test("a member of a keyed batch can be sent twice, and can be a dependency", asy
   assert.deepEqual([again.id, again.outcome, (await stored(batch)).members], [id, "exists", 2]);
 });
 
-test("a closed batch warns once about jobs beyond its members", async (t) => {
-  const warnings = [];
-  t.mock.method(process, "emitWarning", (text) => warnings.push(text));
-  const fill = () => client.batch({key: "short"}, (open) => open.enqueueMany([{...idle}, {...idle}]));
+test("a closed batch accepts only its own jobs", async () => {
+  const repeated = {...idle, unique: "repeated"};
+  const fill = () => client.batch({key: "short"}, (open) => open.enqueueMany([{...idle}, {...repeated}, {...repeated}]));
   const batch = await fill().then(fill);
-  const {id} = await batch.enqueue({...idle});
-  await batch.enqueue({...idle});
-  assert.deepEqual(warnings.map((text) => text.includes(`only 2 members, so job ${id}`)), [true]);
+  assert.equal((await client.getBatch(batch.id)).members, 2);
+  await assert.rejects(batch.enqueue({...idle}), /was closed without job/);
+  await assert.rejects(batch.enqueueMany([{...idle, unique: "another"}]), {name: "Conflict"});
 });
 
 test("a store that a job enters does not reach the other jobs of its claim", async (t) => {

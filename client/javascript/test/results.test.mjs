@@ -35,7 +35,7 @@ test("the job of a batch sees what became of all its jobs, page by page", async 
   };
   t.mock.method(client.transport, "call", small);
   for (const kind of kinds) {
-    const batch = await client.batch({then: {worker: kind}}, (open) =>
+    const batch = await client.batch({then: {worker: kind}, when: "ended"}, (open) =>
       open.enqueueMany([{worker: "fail"}, ...[1, 2, 3, 4].map((n) => ({worker: "ping", args: {n}}))]));
     const {job_id: id} = await batch.wait(soon);
     assert.deepEqual(await client.result(id, soon), ["failed", "no light, completed: 1, completed: 2, completed: 3, completed: 4", 0], kind);

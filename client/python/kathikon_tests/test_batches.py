@@ -44,14 +44,19 @@ class KeyedBatchTest(unittest.TestCase):
         self.assertEqual(repeated, [["exists"] * 3, (0, 2)])
         self.assertEqual((record(batch)["state"], record(batch)["members"]), ("closed", 5))
 
-    def test_a_closed_batch_warns_once_about_jobs_beyond_its_members(self):
+    def test_a_closed_batch_accepts_only_its_own_jobs(self):
         for _ in range(2):
-            with self.assertNoLogs("kathikon", "WARNING"), client.batch(key="short") as batch:
-                batch.enqueue_many([idle(1), idle(2)])
-        with self.assertLogs("kathikon", "WARNING") as logs:
-            extra = [batch.enqueue(idle(n)) for n in (3, 4)]
-        self.assertEqual(len(logs.output), 1)
-        self.assertIn(f"only 2 members, so job {extra[0].id}", logs.output[0])
+            with client.batch(key="short") as batch:
+                first = batch.enqueue(idle(1))
+                batch.enqueue_many([idle(n).with_options(unique="repeated") for n in (2, 3)])
+        self.assertEqual(client.get_batch(batch.id)["members"], 2)
+        self.assertRaisesRegex(Conflict, "was closed without job", batch.enqueue, idle(4))
+        self.assertRaises(Conflict, client.batch(key="short").enqueue_many, [idle(1).with_options(key="another")])
+        client.cancel(first.id)
+        client.delete(first.id)
+        batch = client.batch(key="short")
+        self.assertEqual(batch.enqueue(idle(1)).outcome, "exists")
+        self.assertRaises(Conflict, batch.enqueue, idle(1), key="another")
 
     def test_ids_follow_the_formula_that_all_packages_share(self):
         by_header = client.transport.call("POST", "/v1/batches", {}, headers={"Idempotency-Key": "shared"})

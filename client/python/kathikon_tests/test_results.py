@@ -41,7 +41,7 @@ class Case(unittest.TestCase):
 class BeforeTest(Case):
     def follow(self, then):
         """What the job made that follows a batch of five, of which one failed."""
-        with self.client.batch(then.job()) as batch:
+        with self.client.batch(then.job(), when="ended") as batch:
             batch.enqueue_many([jobs.ping.job(), jobs.say.job("never"), *(jobs.ping.job() for _ in range(3))])
         return self.client.result(batch.wait(PATIENCE)["job_id"], PATIENCE)
 

@@ -263,12 +263,13 @@ class WorkerTest < Minitest::Test
     assert_equal ["failed", 1], batch.wait.values_at("state", "cancelled")
   end
 
-  def test_a_batch_whose_block_is_left_early_stays_open_with_a_warning
-    with_log do |said|
-      batch = client.batch { |open| break open }
-      assert_match(/batch #{batch.id} stays open/, said.string)
-      assert_equal "succeeded", batch.tap(&:close).wait["state"]
+  def test_a_batch_whose_block_is_left_early_raises
+    [[nil, "failed"], %w[early open]].each do |key, state|
+      batch = nil
+      assert_raises(LocalJumpError) { client.batch(key: key) { |open| break batch = open } }
+      assert_equal state, client.get_batch(batch.id)["state"]
     end
+    assert_equal "succeeded", client.batch { next }.wait["state"]
   end
 
   def fill_payroll(interrupt: false)
@@ -304,13 +305,11 @@ class WorkerTest < Minitest::Test
     end
   end
 
-  def test_a_closed_batch_warns_once_about_jobs_beyond_its_members
-    logged = []
-    Replace.during(Kathikon, :log, ->(_, text) { logged << text }) do
-      batch = Array.new(2) { client.batch(key: "short") { |open| open.enqueue_many([job, job]) } }.last
-      third, = Array.new(2) { batch.enqueue(job) }
-      assert_equal [[third.id]], logged.join.scan(/only 2 members, so job (\h+)/)
-    end
+  def test_a_closed_batch_accepts_only_its_own_jobs
+    batch = Array.new(2) { client.batch(key: "short") { |open| open.enqueue_many([job, job(unique: "repeated"), job(unique: "repeated")]) } }.last
+    assert_equal 2, client.get_batch(batch.id)["members"]
+    assert_raises(Kathikon::Conflict) { batch.enqueue(job) }
+    assert_raises(Kathikon::Conflict) { batch.enqueue_many([job(unique: "another")]) }
   end
 
   def test_one_stop_ends_a_worker_that_was_started_twice
@@ -519,7 +518,7 @@ class WorkerTest < Minitest::Test
   def test_the_recorder_keeps_options_and_runs_callback_jobs
     Kathikon::Testing.recorded do |jobs|
       batch = client.batch(then: Tasks::Sum.job, key: "sums") { |open| open.enqueue_many([1, 2].map { |a| Tasks::Add.set(delay: 60).job(a: a) }) }
-      client.batch(then: Tasks::Sum.job, when: "succeeded") { |open| open.enqueue(Tasks::Flaky.job) }
+      client.batch(then: Tasks::Sum.job) { |open| open.enqueue(Tasks::Flaky.job) }
       assert_equal [60, 2], [jobs.first.options[:delay], jobs.callbacks.size]
       assert_equal [[batch.callback_id, 5]], (jobs.run_callbacks.map { |job| [job.id, job.result] })
       assert_equal %w[completed completed discarded], jobs.map(&:state)

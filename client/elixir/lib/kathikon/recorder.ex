@@ -71,8 +71,15 @@ defmodule Kathikon.Recorder do
     %{batches: batches, checkpoints: checkpoints} = state(recorder)
 
     case {method, String.split(path, "/")} do
+      {"POST", ["", "v1", "batches", _, "membership"]} ->
+        {:ok, %{"missing" => [], "removed" => 0}}
+
       {"POST", ["", "v1", "batches", id, verb]} when is_map_key(batches, id) ->
-        update(recorder, &put_in(&1.batches[id]["state"], if(verb == "close", do: "closed", else: "cancelled")))
+        update(
+          recorder,
+          &if(verb == "close", do: put_in(&1.batches[id]["state"], "closed"), else: cancel(batches[id], &1))
+        )
+
         {:ok, %{}}
 
       {"GET", ["", "v1", "batches", id]} when is_map_key(batches, id) ->
@@ -92,6 +99,9 @@ defmodule Kathikon.Recorder do
         {:ok, %{}}
     end
   end
+
+  defp cancel(%{"id" => id} = batch, s),
+    do: Enum.reduce(nested(batch, s), put_in(s.batches[id]["state"], "cancelled"), &cancel/2)
 
   # Returns the response and the new state.
   defp insert(%{failures: [reason | later]} = s, jobs) do
@@ -155,14 +165,14 @@ defmodule Kathikon.Recorder do
 
   defp calls_back?(batch, s) do
     result = batch["callback"] && batch_result(batch, s)
-    result in ["succeeded", "failed"] and batch["when"] in [nil, "ended", result]
+    result in ["succeeded", "failed"] and (batch["when"] || "succeeded") in ["ended", result]
   end
 
   # Returns "succeeded", "failed" or "cancelled", or nil if the batch has not finished.
   defp batch_result(%{"state" => "closed"} = batch, s) do
     nested = for inner <- nested(batch, s), do: batch_result(inner, s)
     results = nested ++ for job <- members(batch, s), do: if(finished?(job), do: job.state)
-    need = if batch["need"] in [nil, 0], do: length(results), else: batch["need"]
+    need = if batch["need"] in [nil, 0], do: length(results), else: batch["need"] + counted_twice(batch, s)
 
     cond do
       nil in results -> nil
@@ -173,6 +183,14 @@ defmodule Kathikon.Recorder do
   end
 
   defp batch_result(%{"state" => state}, _), do: if(state == "cancelled", do: state)
+
+  # A nested batch and its callback job meet a `need` once, and only if neither has failed.
+  defp counted_twice(batch, s) do
+    Enum.count(nested(batch, s), fn inner ->
+      calls_back?(inner, s) and
+        (batch_result(inner, s) == "succeeded" or match?(%{state: :completed}, s.ran[inner["job_id"]]))
+    end)
+  end
 
   # The callback job of a nested batch is a member of the outer batch.
   defp members(%{"id" => id} = batch, s) do

@@ -173,31 +173,29 @@ func reportFailures(ctx context.Context, _ any) (string, error) {
 	return text, err
 }
 
-func testExtraMembers(t *testing.T, _ *kathikon.Client) {
-	ctx, log := soon(t), &lines{}
-	client := clientOf(t, kathikon.Config{URL: nodeURL, Log: log})
+func testExtraMembers(t *testing.T, client *kathikon.Client) {
+	ctx, repeated := soon(t), kathikon.Options{Unique: "repeated"}
 	task := kathikon.NewTask[int, any]("member", kathikon.Options{Queue: "short"})
 	fill := func(batch *kathikon.Batch) error {
-		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(1), task.Job(2)})
+		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(1), task.Job(2, repeated), task.Job(3, repeated)})
 		return err
 	}
 	must(client.Batch(ctx, kathikon.NewBatch{Key: "short"}, fill))
 	batch := must(client.Batch(ctx, kathikon.NewBatch{Key: "short"}, fill))
-	expect(t, "false", log.has("was closed"))
-	third, fourth := must(batch.Enqueue(ctx, task.Job(3))), must(batch.Enqueue(ctx, task.Job(4)))
-	expect(t, "true false", log.has("members 2 job "+third.ID), log.has(fourth.ID))
+	_, single := batch.Enqueue(ctx, task.Job(4))
+	_, bulk := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(5)})
+	expect(t, "2 true true", must(client.GetBatch(ctx, batch.ID)).Members, errors.Is(single, kathikon.ErrConflict), errors.Is(bulk, kathikon.ErrConflict))
 }
 
-func TestARepeatedBatchDoesNotWarnInTheRecorder(t *testing.T) {
-	log := &lines{}
-	client := clientOf(t, kathikon.Config{URL: "http://recorded", HTTP: &kathikontest.Recorder{}, Log: log})
+func TestTheRecorderAcceptsARepeatedBatch(t *testing.T) {
+	client, recorder := kathikontest.Recorded(t)
 	for i := 0; i < 2; i++ {
 		must(client.Batch(soon(t), kathikon.NewBatch{Key: "repeated"}, func(batch *kathikon.Batch) error {
 			_, err := batch.Enqueue(soon(t), kathikon.NewTask[int, any]("member", kathikon.Options{}).Job(1))
 			return err
 		}))
 	}
-	expect(t, "false", log.has("was closed"))
+	expect(t, "1", len(recorder.Jobs()))
 }
 
 func testDuplicateMembers(t *testing.T, client *kathikon.Client) {
@@ -238,11 +236,11 @@ func TestTheRecorderKeepsOptionsAndRunsCallbackJobs(t *testing.T) {
 		_, err := batch.EnqueueMany(ctx, []kathikon.NewJob{half.Job(8, kathikon.Options{Delay: time.Hour, Key: batch.ID, Unique: "u"}), half.Job(3)})
 		return err
 	}
-	batch := must(client.Batch(ctx, kathikon.NewBatch{Then: &then, Key: "halves"}, fill))
+	batch := must(client.Batch(ctx, kathikon.NewBatch{Then: &then, When: "ended", Key: "halves"}, fill))
 	first := recorder.Enqueued()[0]
 	expect(t, "1h0m0s u "+batch.ID+" "+batch.JobID, first.Delay, first.Unique, first.Key, recorder.Callback(batch.ID).ID)
 	expect(t, "<4><> failed with 1 of 2; 3: odd", must(recorder.RunBatch(ctx, worker, batch.ID)))
-	batch = must(client.Batch(ctx, kathikon.NewBatch{Then: &then, When: "succeeded"}, fill))
+	batch = must(client.Batch(ctx, kathikon.NewBatch{Then: &then}, fill))
 	_, err := recorder.RunBatch(ctx, worker, batch.ID)
 	expect(t, "batch "+batch.ID+" has failed, so its callback job would not run", err)
 }

@@ -204,7 +204,7 @@ func testBatch(t *testing.T, client *kathikon.Client) {
 	})
 	works(t, worker)
 	then := total.Job("")
-	batch, err := client.Batch(ctx, kathikon.NewBatch{Then: &then}, func(batch *kathikon.Batch) error {
+	batch, err := client.Batch(ctx, kathikon.NewBatch{Then: &then, When: "ended"}, func(batch *kathikon.Batch) error {
 		for number := 1; number <= 4; number++ {
 			if _, err := double.Enqueue(ctx, client, number, kathikon.Options{Batch: batch.ID}); err != nil {
 				return err

@@ -159,7 +159,7 @@ func (r *Recorder) RunBatch(ctx context.Context, worker *kathikon.Worker, batchI
 	if waiting != nil {
 		return nil, waiting
 	}
-	if state := r.summary(opened).State; opened.When != "" && opened.When != "ended" && opened.When != state {
+	if state := r.summary(opened).State; opened.When != "ended" && opened.When != state {
 		return nil, fmt.Errorf("batch %s has %s, so its callback job would not run", batchID, state)
 	}
 	return r.try(ctx, worker, *callback)

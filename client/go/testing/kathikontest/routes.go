@@ -18,6 +18,7 @@ var (
 	plainCall  = regexp.MustCompile(`^(PUT /v1/schedules/[^/]+|POST /v1/jobs/[^/]+/(cancel|retry)|DELETE /v1/jobs/[^/]+)$`)
 	manageCall = regexp.MustCompile(`^(POST /v1/(declare|jobs/(cancel|retry|delete)|(queues|schedules)/.+/(pause|resume))|DELETE /v1/schedules/.+)$`)
 	endBatch   = regexp.MustCompile(`^POST /v1/batches/([^/]+)/(close|cancel)$`)
+	readBatch  = regexp.MustCompile(`^(?:GET|POST) /v1/batches/([^/]+)/(results|membership)$`)
 	listBefore = regexp.MustCompile(`^GET /v1/jobs/([^/]+)/before$`)
 )
 
@@ -44,8 +45,8 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 	call := request.Method + " " + request.URL.Path
 	if match := listBefore.FindStringSubmatch(call); match != nil {
 		return r.before(match[1]), nil
-	} else if id := request.URL.Query().Get("batch"); call == "GET /v1/jobs" && id != "" && !request.URL.Query().Has("state") {
-		return object{"jobs": records(r.members(id), true)}, nil
+	} else if match := readBatch.FindStringSubmatch(call); match != nil {
+		return object{"jobs": records(r.members(match[1]), true)}, nil // no job is missing
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -103,7 +104,7 @@ func (r *Recorder) addJobs(body io.Reader) (object, error) {
 // openBatch records a batch, or finds the one with the same id. The caller must hold the lock.
 func (r *Recorder) openBatch(request *http.Request) (object, error) {
 	callback := firstAttempt()
-	opened := &batch{ID: idFor(request.Header.Get("Idempotency-Key")), Callback: &callback, state: "open"}
+	opened := &batch{ID: idFor(request.Header.Get("Idempotency-Key")), When: "succeeded", Callback: &callback, state: "open"}
 	if err := json.NewDecoder(request.Body).Decode(opened); err != nil {
 		return nil, err
 	}

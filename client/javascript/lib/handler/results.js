@@ -46,14 +46,16 @@ export function outcomeOf(job) {
 
 function missingOf({kind, gone}) {
   if (kind === "nothing") return "this job has no upstream results, or its batch was removed";
-  const why = "They were removed, or you lack permission to inspect their queues; pass {partial: true} to get the others";
+  const why = "They were removed, are running again, or are in queues that you may not inspect or claim from; pass {partial: true} to get the others";
   return gone > 0 ? `missing jobs: ${gone}. ${why}` : undefined;
 }
 
-export const pageOf = ({jobs, ...page}) => ({...page, outcomes: jobs.map(outcomeOf), missing: missingOf(page)});
+// Fetches a page of the results at `path`.
+export async function pageAt(transport, path, cursor, signal) {
+  const query = {limit: pageJobs, ...(cursor === null ? {} : {cursor})};
+  const {jobs, ...page} = await transport.call("GET", path, undefined, {query, signal});
+  return {...page, outcomes: jobs.map(outcomeOf), missing: missingOf(page)};
+}
 
 // Fetches a page of a job's upstream results.
-export async function before(transport, id, cursor, signal) {
-  const query = {limit: pageJobs, ...(cursor === null ? {} : {cursor})};
-  return pageOf(await transport.call("GET", `/v1/jobs/${encodeURIComponent(id)}/before`, undefined, {query, signal}));
-}
+export const before = (transport, id, cursor, signal) => pageAt(transport, `/v1/jobs/${encodeURIComponent(id)}/before`, cursor, signal);

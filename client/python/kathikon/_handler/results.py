@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
-from .._transport.connections import Pool
 from .._transport.http1 import now
 from .._transport.transport import Transport
 from ..errors import ResultDropped, ResultsGone
@@ -85,49 +84,24 @@ class Results:
             if not self._partial and page["kind"] == "nothing":
                 raise ResultsGone("this job has no upstream results, or its batch was removed")
             if not self._partial and self.gone > 0:
-                raise ResultsGone(f"missing jobs: {self.gone}. They were removed, or you lack permission to inspect their queues; pass partial=True to get the "
-                                  "others")
+                raise ResultsGone(f"missing jobs: {self.gone}. They were removed, are running again, or are in queues that you may not inspect or claim from; "
+                                  "pass partial=True to get the others")
         return map(_outcome, page["jobs"])
 
 
-def before(transport: Transport, id: str) -> Pages:
-    """Return a function that fetches pages of a job's upstream results."""
+def pages_of(transport: Transport, path: str) -> Pages:
+    """Return a function that fetches the pages of the results at `path`."""
     async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
         pool = await transport.streams() if on_loop else transport.blocking
         query = {"limit": PAGE} if cursor is None else {"limit": PAGE, "cursor": cursor}
-        page: dict[str, Any] = await transport.ask(pool, "GET", f"/v1/jobs/{quote(id, '')}/before", query=query)
+        page: dict[str, Any] = await transport.ask(pool, "GET", path, query=query)
         return page
     return pages
 
 
-def members(transport: Transport, id: str) -> Pages:
-    """Return a function that fetches pages of a batch's jobs. The function's cursor holds both the node's cursor and
-    the number of jobs not returned yet.
-    """
-    async def pages(on_loop: bool, cursor: Any) -> dict[str, Any]:
-        pool = await transport.streams() if on_loop else transport.blocking
-        batch = await transport.ask(pool, "GET", f"/v1/batches/{id}") if cursor is None else None
-        at, left = cursor or ({}, batch["members"])
-        page = await transport.ask(pool, "GET", "/v1/jobs", query={"batch": id, "whole": "true", "limit": PAGE, **at})
-        left -= len(page["jobs"])
-        ends = page["cursor"] is None
-        if ends and left > 0:
-            left -= await _batches_in(transport, pool, id)
-        return {"kind": "batch", "batch": batch, "jobs": page["jobs"], "gone": max(left, 0) if ends else 0,
-                "cursor": None if ends else ({"cursor": page["cursor"]}, left)}
-    return pages
-
-
-async def _batches_in(transport: Transport, pool: Pool, id: str) -> int:
-    """Count the nested batches, which are members of the batch but are not listed as jobs."""
-    count = 0
-    at: dict[str, str] = {}
-    while True:
-        page = await transport.ask(pool, "GET", "/v1/batches", query={"limit": PAGE, **at})
-        count += sum(batch.get("outer") == id for batch in page["batches"])
-        if page["cursor"] is None:
-            return count
-        at = {"cursor": page["cursor"]}
+def before(transport: Transport, id: str) -> Pages:
+    """Return a function that fetches pages of a job's upstream results."""
+    return pages_of(transport, f"/v1/jobs/{quote(id, '')}/before")
 
 
 def _outcome(job: Mapping[str, Any]) -> Outcome:

@@ -129,10 +129,11 @@ module Kathikon
         raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if is_read || path == "/v1/jobs/claim"
         body = JSON.parse(Kathikon.to_json(body))
         return { "id" => body["id"], "state" => "available", "outcome" => add(body, {}) } if path == "/v1/jobs"
+        return { "missing" => [], "removed" => 0 } if path.end_with?("/membership")
         calls << [method, path, body]
         return open_batch(body["id"] || NewJob.id_of(key), body) if path == "/v1/batches"
         id, verb = path.match(%r{\A/v1/batches/(\h+)/(close|cancel)\z})&.captures
-        batches[id]&.state = verb == "close" ? "closed" : "failed"
+        verb == "cancel" ? cancel(id) : batches[id]&.state = "closed"
         { "state" => "" }
       end
 
@@ -142,6 +143,11 @@ module Kathikon
       def batches = @batches ||= {}
       def nested(id) = batches.select { |_, inner| inner.body["outer"] == id }
       def members(id) = [*self, *callbacks.reject { |job| job.state == "available" }].select { |job| job.batch == id }
+
+      def cancel(id)
+        batches[id]&.state = "failed"
+        nested(id).each_key { |inner| cancel(inner) }
+      end
 
       def add(body, options)
         job = RecordedJob.new(body, options, self)
@@ -166,7 +172,7 @@ module Kathikon
           ran = finish(nested(id).keys - known, twice)
           next ran if waiting?(id)
           batch.state = outcome_of(id)
-          next ran unless batch.callback && [nil, "ended", batch.state].include?(batch.body["when"])
+          next ran unless batch.callback && ["ended", batch.state].include?(batch.body["when"] || "succeeded")
           ran << batch.callback.tap { |job| job.perform(twice: twice) }
         end
       end
@@ -188,9 +194,12 @@ module Kathikon
       def waiting?(id) = states(id).include?("scheduled")
       def counts(id) = { "state" => batches[id].state, "completed" => 0, "cancelled" => 0, "discarded" => 0, **states(id).tally }
 
+      # A nested batch and its callback job meet a `need` once, and only if neither has failed.
       def outcome_of(id)
         need = batches[id].body["need"].to_i
-        counts(id)["completed"] >= (need.zero? ? states(id).size : need) ? "succeeded" : "failed"
+        ran = nested(id).values.select { |inner| inner.callback && inner.callback.state != "available" }
+        twice = ran.count { |inner| inner.state == "succeeded" || inner.callback.state == "completed" }
+        counts(id)["completed"] >= (need.zero? ? states(id).size : need + twice) ? "succeeded" : "failed"
       end
     end
   end

@@ -4,39 +4,27 @@ defmodule Kathikon.Results do
   # raise Kathikon.Error if a request fails.
   alias Kathikon.{Error, Job, Transport}
 
-  def before(client, id, partial) do
-    for_each(client, "/v1/jobs/#{id}/before", %{}, fn page, _ ->
+  def before(client, id, partial), do: outcomes(client, "/v1/jobs/#{id}/before", partial)
+  def members(client, batch, partial), do: outcomes(client, "/v1/batches/#{batch}/results", partial)
+
+  defp outcomes(client, path, partial) do
+    Stream.flat_map(pages(client, path, %{}), fn page ->
       if page["kind"] == "nothing", do: gone("this job has no upstream results, or its batch was removed")
       if page["cursor"] == nil, do: missing(page["gone"], partial)
-    end)
-  end
-
-  # Streams the jobs of a batch. Nested batches count as members but are not jobs, so they are not
-  # reported as missing.
-  def members(client, batch, partial) do
-    for_each(client, "/v1/jobs", %{batch: batch, whole: true}, fn page, seen ->
-      if page["cursor"] == nil and not partial do
-        gone = get(client, "/v1/batches/#{batch}", %{})["members"] - seen
-        inner = if gone > 0, do: client |> pages("/v1/batches", %{}) |> Enum.flat_map(& &1["batches"]), else: []
-        missing(gone - Enum.count(inner, &(&1["outer"] == batch)), partial)
-      end
+      Enum.map(page["jobs"], &outcome(Job.from_response(&1)))
     end)
   end
 
   defp missing(count, partial) when count <= 0 or partial, do: :ok
 
   defp missing(count, _) do
-    gone("missing jobs: #{count}. They were removed, or you lack permission to inspect their queues; see `:partial`")
+    gone(
+      "missing jobs: #{count}. They were removed, are running again, or are in queues that you may not " <>
+        "inspect or claim from; see `:partial`"
+    )
   end
 
   defp gone(message), do: raise(Error.new(:gone, message))
-
-  defp for_each(client, path, query, check) do
-    Stream.transform(pages(client, path, query), 0, fn %{"jobs" => jobs} = page, seen ->
-      check.(page, seen + length(jobs))
-      {Enum.map(jobs, &outcome(Job.from_response(&1))), seen + length(jobs)}
-    end)
-  end
 
   # Streams the pages of a list. If `if_missing` is a page, it replaces a "not found" error.
   def pages(client, path, query, if_missing \\ nil) do
@@ -46,7 +34,7 @@ defmodule Kathikon.Results do
     end)
   end
 
-  defp get(client, path, query, if_missing \\ nil) do
+  defp get(client, path, query, if_missing) do
     case Transport.call(client, "GET", path, nil, query: Map.to_list(query)) do
       {:ok, found} -> found
       {:error, %{reason: :not_found}} when if_missing != nil -> if_missing

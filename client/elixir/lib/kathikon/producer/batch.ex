@@ -2,14 +2,12 @@ defmodule Kathikon.Batch do
   @moduledoc false
   # Opens, fills and closes batches. While a batch is being filled, this struct is bound in the
   # context, where inserts find it by the batch's id.
-  require Logger
   alias Kathikon.{Client, Context, Error, Job, Options, Routing, Transport}
 
   # - positions: an ETS table that counts the members that get their key from the batch, and maps
   #   their random ids to their new ids; nil if the batch has no key
-  # - filled: an earlier attempt has closed the batch, so nothing is sent
-  # - members: the size of the batch when this attempt found it, or nil if that is unknown
-  defstruct [:id, :client, :positions, :duplicates, :members, filled: false]
+  # - filled: an earlier attempt has closed the batch, so only the ids of new jobs are checked
+  defstruct [:id, :client, :positions, :duplicates, filled: false]
 
   @options [:then, :when, :if_failed, :note, :need, :key, :outer, :duplicates, :client]
   # The value of `need` in a cancelled batch.
@@ -41,28 +39,21 @@ defmodule Kathikon.Batch do
   end
 
   defp open(client, options) do
-    outer = filling(options[:outer])
-    key = options[:key] || next_key(outer)
+    key = options[:key] || next_key(filling(options[:outer]))
     batch = %__MODULE__{id: if(key, do: Job.id_of_key(key), else: Job.new_id())}
     body = options |> Keyword.take([:when, :if_failed, :note, :need, :outer]) |> Map.new() |> Map.put(:id, batch.id)
     body = if options[:then], do: Map.put(body, :job, Job.later_body(options[:then])), else: body
+    body = Map.merge(body, membership(client, options[:outer]))
 
-    if outer && outer.filled do
-      count_skipped(outer, "batch #{batch.id}")
-      {:ok, %{batch | filled: true}, key}
-    else
-      body = Map.merge(body, membership(client, options[:outer]))
+    case Transport.call(client, "POST", "/v1/batches", body, headers: lease_header(client)) do
+      {:ok, %{"need" => @cancelled, "id" => id}} ->
+        {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
 
-      case Transport.call(client, "POST", "/v1/batches", body, headers: lease_header(client)) do
-        {:ok, %{"need" => @cancelled, "id" => id}} ->
-          {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
+      {:ok, %{"id" => id, "state" => state}} ->
+        {:ok, %{batch | id: id, filled: key != nil and state != "open"}, key}
 
-        {:ok, %{"id" => id, "state" => state} = found} ->
-          {:ok, %{batch | id: id, members: found["members"], filled: key != nil and state != "open"}, key}
-
-        {:error, _} = error ->
-          error
-      end
+      {:error, _} = error ->
+        error
     end
   end
 
@@ -115,21 +106,32 @@ defmodule Kathikon.Batch do
 
   defp new_id(batch, id), do: Enum.find_value(:ets.lookup(batch.positions, id), &elem(&1, 1))
 
-  # Returns whether an earlier attempt has already filled and closed the job's batch.
-  @spec filled?(Job.t()) :: boolean()
-  def filled?(job), do: match?(%{filled: true}, filling(job.options[:batch]))
+  # Returns the job's batch if an earlier attempt has already filled and closed it, or else nil.
+  @spec filled(Job.t()) :: %__MODULE__{} | nil
+  def filled(job), do: with(%{filled: false} <- filling(job.options[:batch]), do: nil)
 
-  # Counts a job that is not sent to its closed batch.
-  @spec skip(Job.t()) :: :ok | nil
-  def skip(job), do: count_skipped(filling(job.options[:batch]), Job.label(job))
+  # Checks the jobs that are added to a closed batch. Raises if the batch lacks more of them than it
+  # has removed members, because `fill` may ignore a returned error.
+  @spec check_members!(%__MODULE__{}, [Job.t()]) :: :exists
+  def check_members!(batch, jobs) do
+    case Transport.call(batch.client, "POST", "/v1/batches/#{batch.id}/membership", %{jobs: Enum.map(jobs, & &1.id)}) do
+      {:ok, found} ->
+        for {job, at} <- Enum.with_index(jobs), do: check_member!(batch, job, at in found["missing"], found)
 
-  # Warns about the first job or nested batch beyond the members.
-  defp count_skipped(%{id: id, members: members, positions: positions}, label) do
-    if :ets.update_counter(positions, :skipped, 1, {:skipped, -1}) == members do
-      Logger.warning(
-        "kathikon: batch #{id} was closed with only #{members} members, so #{label} and any later jobs " <>
-          "may be missing. Unless they were duplicates, enqueue the extra jobs in a batch with another key."
-      )
+      {:error, error} ->
+        raise error
+    end
+
+    :exists
+  end
+
+  defp check_member!(%{id: id, positions: table}, job, is_missing, %{"removed" => removed}) do
+    key = job.options[:unique_key]
+    is_repeat = key != nil and not :ets.insert_new(table, {{:unique, job.worker, key}})
+
+    if is_missing and not is_repeat and :ets.update_counter(table, :unknown, 1, {:unknown, 0}) > removed do
+      message = "batch #{id} was closed without #{Job.label(job)}; enqueue it with another batch key"
+      raise %{Error.new(:conflict, message) | type: "state", job: job}
     end
   end
 

@@ -52,12 +52,13 @@ defmodule Kathikon.Enqueue do
     end)
   end
 
+  defp check_refill(jobs), do: if(batch = Batch.filled(hd(jobs)), do: Batch.check_members!(batch, jobs))
+
   # ---- Single jobs ----
 
   defp insert(job, call) do
-    case Batch.filled?(job) || Spool.request(call.client, [job], spool_names(call), &post(&1, job, call.trace)) do
-      true ->
-        Batch.skip(job)
+    case check_refill([job]) || Spool.request(call.client, [job], spool_names(call), &post(&1, job, call.trace)) do
+      :exists ->
         {:ok, %{job | outcome: :exists}}
 
       :spooled ->
@@ -94,7 +95,7 @@ defmodule Kathikon.Enqueue do
     for {_, same_cluster} <- Enum.group_by(pairs, &clients[kind.(&1)].nodes),
         [first | _] = same_client <- Enum.chunk_by(same_cluster, &%{clients[kind.(&1)] | bound: nil}),
         call = start_call(clients[kind.(first)]),
-        group <- Enum.chunk_by(same_client, &Batch.filled?(elem(&1, 0))),
+        group <- Enum.chunk_by(same_client, &Batch.filled(elem(&1, 0))),
         do: {group, call}
   end
 
@@ -104,9 +105,9 @@ defmodule Kathikon.Enqueue do
     options = [headers: Batch.lease_header(call.client)]
     request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
 
-    case Batch.filled?(hd(jobs)) || follow_spooled(jobs, summary, call, names) ||
+    case check_refill(jobs) || follow_spooled(jobs, summary, call, names) ||
            Spool.request(call.client, jobs, names, request) do
-      true -> {:ok, add_skipped(summary, jobs)}
+      :exists -> {:ok, add(summary, :exists, length(jobs))}
       :spooled -> {:ok, add_spooled(summary, jobs)}
       {:ok, response} -> handle_response(response, jobs, summary, call, names)
       {:error, error} -> {:error, %{error | job: jobs}}
@@ -119,11 +120,6 @@ defmodule Kathikon.Enqueue do
   end
 
   defp ordered?(jobs), do: Enum.any?(jobs, & &1.options[:group_ordered])
-
-  defp add_skipped(summary, jobs) do
-    Enum.each(jobs, &Batch.skip/1)
-    add(summary, :exists, length(jobs))
-  end
 
   defp add_spooled(summary, jobs) do
     summary = add(summary, :spooled, length(jobs))

@@ -78,7 +78,7 @@ module Kathikon
       return if @partial
       raise ResultsGone, "this job has no upstream results, or its batch was removed" if page["kind"] == "nothing"
       return if @gone.zero?
-      raise ResultsGone, "missing jobs: #{@gone}. They were removed, or you lack permission to inspect their queues; " \
+      raise ResultsGone, "missing jobs: #{@gone}. They were removed, are running again, or are in queues that you may not inspect or claim from; " \
                          "pass partial: true to get the others"
     end
 

@@ -23,7 +23,7 @@ module Kathikon
       @member_keys = {} # maps the id that the application knows to the key that replaced it
       found = create(options)
       @id, @callback_id, @filled = found["id"], found["job_id"], @key && found["state"] != "open"
-      @members, @skipped = found["members"], -1
+      @unknown, @unique_keys = 0, {} # for a refill: the number of jobs that the batch lacks, and the keys so far
       return unless @key && found["need"] == CANCELLED
       raise Conflict.new("batch #{@id} (key #{@key.inspect}) was cancelled; use another key to start again", type: "state", status: 409)
     end
@@ -37,13 +37,14 @@ module Kathikon
     # Works like Client#enqueue, but adds the job to this batch. The same applies to `enqueue_many`.
     def enqueue(job, args = {}, **options)
       job = member(job, args, **options)
-      return Job.new(skip(job).id, "", "exists", @client) if @filled
+      return Job.new(check_members([job]).first.id, "", "exists", @client) if @filled
       @client.enqueue(job).tap { |stored| reject_duplicate(stored.holder) if stored.outcome == "duplicate" }
     end
 
     def enqueue_many(jobs, &on_stored)
       members = Settings.responding(jobs, :lazy, "jobs", "an Enumerable").lazy.map { |job| member(job) }
-      return Made.new(0, members.map { |job| skip(job) }.map { |job| on_stored&.call(job, job.id) }.count, {}) if @filled
+      checked = members.each_slice(Results::PAGE).flat_map { |page| check_members(page) }
+      return Made.new(0, checked.map { |job| on_stored&.call(job, job.id) }.count, {}) if @filled
       @client.enqueue_many(members, &on_stored).tap { |made| reject_duplicate(made.duplicates.values.first) if made.duplicates.any? }
     end
 
@@ -74,8 +75,7 @@ module Kathikon
         raise
       ensure
         Thread.current[:kathikon_batch] = outer
-        # A timeout or Thread#kill looks the same as `return`, so the batch may be incomplete.
-        Kathikon.log(:warn, "batch #{@id} stays open, because its block was left early; use `next` instead of `return` or `break`") unless has_ended
+        reject_early_exit unless has_ended || Thread.current.status == "aborting"
       end
       tap(&:close)
     end
@@ -105,18 +105,10 @@ module Kathikon
                     "jobs are completed; see `kathikon batch show #{@id}`"
     end
 
-    # Returns the current Results of the batch's jobs, without waiting for them to finish. If some
-    # jobs are missing, iterating raises ResultsGone unless `partial` is true. The order is not fixed,
-    # and a job that changes its state meanwhile can be repeated or missed.
+    # Returns the current Results of the batch's jobs in enqueue order, without waiting for them to
+    # finish. If some jobs are missing, iterating raises ResultsGone unless `partial` is true.
     def results(partial: false)
-      left = nil
-      Results.new(partial) do |cursor|
-        batch = call("GET", "/v1/batches/#{@id}") unless cursor
-        page = call("GET", "/v1/jobs", query: { batch: @id, whole: true, limit: Results::PAGE, cursor: cursor }.compact)
-        left = (batch ? batch["members"] : left) - page["jobs"].size
-        missing = page["cursor"] || left <= 0 ? 0 : [left - batches_inside, 0].max
-        { "batch" => batch, "gone" => missing, **page }
-      end
+      Results.new(partial) { |cursor| call("GET", "/v1/batches/#{@id}/results", query: { limit: Results::PAGE, cursor: cursor }.compact) }
     end
 
     private
@@ -124,12 +116,22 @@ module Kathikon
     def call(...) = @client.transport.call(...)
     def next_key = "batch:#{@id}:#{@lock.synchronize { @position += 1 }}"
 
-    # Counts a job that is not sent to the closed batch, and returns the job. Warns about the first job beyond the batch's members.
-    def skip(job)
-      return job unless @lock.synchronize { @skipped += 1 } == @members
-      Kathikon.log(:warn, "batch #{@id} was closed with only #{@members} members, so job #{job.id} (#{job.worker}) and any later jobs " \
-                          "may be missing. Unless they were duplicates, enqueue the extra jobs in a batch with another key")
-      job
+    # A timeout that throws looks the same as `return`, so the batch may be incomplete and must not close.
+    def reject_early_exit
+      abandon unless @key
+      raise LocalJumpError, "the block of batch #{@id} was left early; use `next` instead of `return`, `break` or `throw`"
+    end
+
+    # Returns the jobs. Raises Conflict if the closed batch lacks more of them than it has removed members.
+    def check_members(jobs)
+      missing, removed = call("POST", "/v1/batches/#{@id}/membership", { jobs: jobs.map(&:id) }).values_at("missing", "removed")
+      jobs.each_with_index do |job, at|
+        key = job.options[:unique] && [job.worker, job.options[:unique]]
+        if missing.include?(at) && !@unique_keys[key] && @lock.synchronize { @unknown += 1 } > removed
+          raise Conflict.new("batch #{@id} was closed without job #{job.id} (#{job.worker}); enqueue it with another batch key", type: "state", status: 409)
+        end
+        @unique_keys[key] = true if key
+      end
     end
 
     # Returns the key for a member with a random id. A NewJob that is sent again keeps its position.
@@ -162,12 +164,6 @@ module Kathikon
       return unless @duplicates.to_s == "error"
       raise Conflict.new("a job of batch #{@id} is a duplicate, because job #{holder} already holds its unique key",
                          type: "duplicate", status: 409, holder: holder)
-    end
-
-    # Counts nested batches, which are members of this batch but do not appear in the job list.
-    def batches_inside(cursor = nil)
-      page = call("GET", "/v1/batches", query: { limit: Results::PAGE, cursor: cursor }.compact)
-      page["batches"].count { |batch| batch["outer"] == @id } + (page["cursor"] ? batches_inside(page["cursor"]) : 0)
     end
   end
 end

@@ -93,12 +93,11 @@ module Kathikon
     end
 
     # Opens a batch and returns it. With a block, the batch is closed when the block returns, or
-    # cancelled if the block raises. After `return`, `break` or `throw`, the batch stays open.
+    # cancelled if the block raises. A `return`, `break` or `throw` raises LocalJumpError.
     # Without a block, call Batch#close yourself. Options:
     #
-    # - `then`: a NewJob or Active Job to run as the callback job after all jobs finish, even if some
-    #   failed.
-    # - `when`: "succeeded" or "failed", to run the callback job only in that case.
+    # - `then`: a NewJob or Active Job to run as the callback job after the batch has succeeded.
+    # - `when`: "failed" or "ended", to run the callback job after a failure or after either outcome.
     # - `if_failed`: "wait" keeps the batch unfinished so that failed jobs can be retried.
     # - `need`: the number of jobs that must complete for the batch to succeed. The default is all.
     # - `key`: an idempotency key, which makes it safe to run the same code again. Jobs without a key
@@ -116,6 +115,9 @@ module Kathikon
       batch = Batch.new(self, **options)
       block ? batch.fill(&block) : batch
     end
+
+    # Returns a batch's current record, as Batch#wait does. Raises NotFound if the batch does not exist.
+    def get_batch(id) = @transport.call("GET", path(:batches, id))
 
     # Returns the upstream Results of a job. In a handler, use `Kathikon.current.before` instead.
     def before(id, partial: false)
