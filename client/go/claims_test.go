@@ -1,6 +1,7 @@
 package kathikon
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -8,7 +9,7 @@ import (
 
 // afterFullClaim returns the state of a session with eight slots whose first claim was full.
 func afterFullClaim(isAmple bool) *claims {
-	session := &claims{most: maxOpenClaims, limit: 1}
+	session := &claims{limit: 1}
 	session.finish(session.begin(8, 0), 8, false, isAmple)
 	return session
 }
@@ -40,9 +41,10 @@ func TestOnlyDeliveredExtraJobsMakePrefetchingAmple(t *testing.T) {
 }
 
 func TestPrefetchedJobsLeaveReservedSlotsToTheJobsOfAnOpenClaim(t *testing.T) {
-	p := &pool{Worker: &Worker{}, claims: claims{reserved: 2}, busy: 1}
-	p.Concurrency, p.prefetch.buffer = 3, []*Running{{since: time.Now().Add(time.Hour)}}
-	if p.startPrefetched(); len(p.prefetch.buffer) != 1 {
+	p := newPool(context.Background(), NewWorker(nil, WorkerConfig{Concurrency: 3}), nil, 0)
+	p.slots.busy, p.claimer.claims.reserved = 1, 2
+	p.claimer.prefetch.buffer = []*Running{{since: time.Now().Add(time.Hour)}}
+	if p.claimer.startPrefetched(); len(p.claimer.prefetch.buffer) != 1 {
 		t.Error("the prefetched job has started")
 	}
 }

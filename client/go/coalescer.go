@@ -194,7 +194,9 @@ func (s *coalescer) send(rows []*row, size int) {
 		err = errUndecodable
 	}
 	if err != nil {
-		s.fail(rows, err)
+		for _, one := range rows {
+			one.err, one.maybeDone = err, asError(err).Kind == nil || errors.Is(err, ErrOutcomeUnknown)
+		}
 		return
 	}
 	for i, result := range response.Jobs {
@@ -207,14 +209,5 @@ func (s *coalescer) send(rows []*row, size int) {
 		if rejection.isRetryable() {
 			c.moveOn(at)
 		}
-	}
-}
-
-// fail stores the error of a whole request in its rows.
-func (s *coalescer) fail(rows []*row, err error) {
-	var apiErr *Error
-	hadNoEffect := errors.As(err, &apiErr) && apiErr.Kind != nil && apiErr.Kind != ErrOutcomeUnknown
-	for _, one := range rows {
-		one.err, one.maybeDone = err, !hadNoEffect
 	}
 }

@@ -31,6 +31,7 @@ type Error struct {
 	Job    NewJob // the job whose enqueue failed; safe to pass to [Client.Enqueue] again
 	cause  error
 	member string // id of a duplicate that waits for the holder in its batch
+	queue  string // from which the user may not claim
 }
 
 func (e *Error) Error() string { return "kathikon: " + e.Detail }
@@ -43,10 +44,17 @@ func (e *Error) Is(target error) bool {
 // Unwrap returns the client-side cause, such as context.Canceled, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
+// asError returns the *Error that err wraps, or an empty one.
+func asError(err error) *Error {
+	found := &Error{}
+	errors.As(err, &found)
+	return found
+}
+
 // problem is the body of an error response.
 type problem struct {
-	Type, Title, Detail, Field, Holder, Member string
-	Status, Line                               int
+	Type, Title, Detail, Field, Holder, Member, Queue string
+	Status, Line                                      int
 }
 
 func (p problem) error() *Error {
@@ -56,8 +64,11 @@ func (p problem) error() *Error {
 		kind = ErrInvalid
 	}
 	return &Error{Kind: kind, Type: strings.TrimPrefix(p.Type, "urn:kathikon:"), Status: p.Status, Detail: or(p.Detail, p.Title),
-		Field: p.Field, Holder: p.Holder, member: p.Member}
+		Field: p.Field, Holder: p.Holder, member: p.Member, queue: p.Queue}
 }
+
+// isForeign reports whether the problem is a proxy's 404, which must not pass for a lost job or session.
+func (p problem) isForeign() bool { return p.Status == 404 && p.Type != "urn:kathikon:not_found" }
 
 // isRetryable reports whether another node, or a later try, may succeed.
 func (e *Error) isRetryable() bool { return e.Status == 503 || e.Status == 504 || e.Type == "cluster" }

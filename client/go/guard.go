@@ -29,3 +29,10 @@ func guard(code func() error) error {
 	}()
 	return <-done
 }
+
+// callHook calls application code whose failure must not affect the job, and logs its panic.
+func callHook(log Logger, name string, hook func()) {
+	if crash := guard(func() error { hook(); return nil }); crash != nil {
+		log.Error("kathikon: "+name+" panicked", "error", crash)
+	}
+}

@@ -3,7 +3,6 @@ package kathikon
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"sort"
 	"strconv"
@@ -171,20 +170,13 @@ func (p *pool) dropQueues(isDropped func(name string) bool) {
 // dropForbidden stops serving an optional queue for which the cluster has rejected a claim, so that the
 // pool's other queues are still served. It reports whether it did so.
 func (p *pool) dropForbidden(err error) (hasDropped bool) {
-	var apiErr *Error
-	if !errors.As(err, &apiErr) || apiErr.Status != http.StatusForbidden {
-		return false
-	}
-	for _, optional := range p.optional {
-		if !strings.Contains(apiErr.Detail, "queue '"+optional+"'") {
-			continue
-		}
+	if queue := asError(err).queue; namesOf(p.optional)[queue] {
 		p.set(func() {
 			count := len(p.Queues)
-			p.dropQueues(func(name string) bool { return name == optional && count > 1 })
+			p.dropQueues(func(name string) bool { return name == queue && count > 1 })
 			hasDropped = len(p.Queues) < count
 		})
-		p.warnEvery("not serving the queue "+optional, time.Minute, err)
+		p.warnEvery("not serving the queue "+queue, time.Minute, err)
 	}
 	return hasDropped
 }

@@ -13,19 +13,17 @@ const (
 	maxHeartbeatInterval = 20 * time.Second       // longest interval between heartbeats
 	minBackoff           = 100 * time.Millisecond // first delay after a failed request; doubles
 	maxBackoff           = 5 * time.Second
-	claimWait            = 1500 * time.Millisecond // long-poll time of a claim, and its response timeout
-	extraClaimWait       = 500 * time.Millisecond  // long-poll time while other claims are open; a node limits its long polls
-	bestEffortTimeout    = time.Second             // timeout for best-effort requests
+	leaseCheckInterval   = 200 * time.Millisecond
+	lostClaimTime        = 10 * time.Second // for how long a claim without a usable response causes a heartbeat every second
+	bestEffortTimeout    = time.Second      // timeout for best-effort requests
 	noTimeout            = time.Duration(1 << 62)
 )
 
 // processID is the random id that all sessions of this process send. A UUID's second half is never zero.
 var processID = newID()[16:]
 
-// pool is the state of a running pool, including the table of jobs that it holds. Each
-// heartbeat response lists the jobs that the cluster has leased to this worker. The pool compares
-// that list with its table to find jobs that are missing from either. mu guards all fields below
-// it.
+// pool owns one session and its shutdown, and connects the claimer, leases, slots and reporter. mu guards all
+// fields below it.
 type pool struct {
 	*Worker
 	engine         *engine
@@ -36,54 +34,37 @@ type pool struct {
 	endGrace       context.CancelFunc
 	shutdown       chan struct{} // closed at the start of the shutdown
 	log            Logger
-	bulkRoutes     map[string]*coalescer // by the verb of an outcome
-	largeRetries   chan struct{}         // a semaphore; see resend
+	reporter       reporter
 
-	mu           sync.Mutex
-	changed      *sync.Cond
-	session      string // empty if no session is open
-	number       int    // the cluster's number for the session; changes if it was recreated
-	claims       claims
-	starting     int // responses whose jobs have not all called markStarted
-	prefetch     prefetcher
-	singleClaims int                 // number of upcoming claims that request only one job
-	held         map[string]*Running // by lease token
-	busy         int                 // slots in use
-	overdue      int                 // jobs that have no slot, because their handlers have passed the time limit
-	// Jobs that a heartbeat listed but that are not in held. Maps each lease token to the sequence
-	// number of the last claim that may still deliver the job.
-	untracked       map[string]int
-	unreported      map[string]time.Time // by lease token: when a job ended without a stored outcome
-	released        map[string]bool      // the ids of the jobs that the shutdown requeues
-	undecodable     *outcome             // outcome to report for claimed jobs that could not be decoded
-	since           map[string]time.Time // timestamps by kind of problem or unknown task name
-	lastHeartbeat   time.Time            // when the last successful heartbeat was sent
-	control         string               // the latest control request
-	lastControlPoll time.Time            // when the worker last polled for a control request
-	quiet           bool                 // claim no more jobs, but let running jobs continue
-	stopping        bool
-	forced          bool // skip the grace period
-	err             error
-
-	// The long-poll time is at most half of the shortest lease so far, because a lease is counted
-	// from the start of its poll.
-	wait time.Duration
+	mu            sync.Mutex
+	changed       *sync.Cond
+	claimer       claimer
+	leases        leases
+	slots         slots
+	session       string               // empty if no session is open
+	released      map[string]bool      // the ids of the jobs that the shutdown requeues
+	since         map[string]time.Time // timestamps by kind of problem or unknown task name
+	lastHeartbeat time.Time            // when the last successful heartbeat was sent
+	lostClaim     time.Time            // when a claim was closed without its jobs
+	control       string               // the latest control request
+	quiet         bool                 // claim no more jobs, but let running jobs continue
+	stopping      bool
+	forced        bool // skip the grace period
+	err           error
 }
 
 func newPool(ctx context.Context, w *Worker, e *engine, index int) *pool {
-	p := &pool{Worker: w, engine: e, index: index, claims: newClaims(w), held: map[string]*Running{}}
-	p.untracked, p.unreported, p.released = map[string]int{}, map[string]time.Time{}, map[string]bool{}
+	p := &pool{Worker: w, engine: e, index: index, leases: newLeases(), released: map[string]bool{}}
 	p.since = map[string]time.Time{"refused": time.Unix(0, 0)} // a rejection before the first successful claim is fatal
 	p.lifetime, p.cancelLifetime = context.WithCancel(detached{ctx})
 	p.grace, p.endGrace = context.WithCancel(p.lifetime)
-	p.shutdown, p.log = make(chan struct{}), guardLogger(w.Log)
-	p.changed = sync.NewCond(&p.mu)
-	p.prefetch.limit, p.wait = w.Prefetch, claimWait
-	p.largeRetries = make(chan struct{}, maxLargeRetries)
-	p.bulkRoutes = map[string]*coalescer{
+	p.shutdown, p.log, p.changed = make(chan struct{}), guardLogger(w.Log), sync.NewCond(&p.mu)
+	p.claimer = claimer{pool: p, claims: claims{limit: 1}, prefetch: prefetcher{limit: w.Prefetch}, wait: claimWait}
+	p.slots = slots{pool: p}
+	p.reporter = reporter{p, map[string]*coalescer{
 		"complete": {client: w.client, path: "/v1/jobs/complete"},
 		"release":  {client: w.client, path: "/v1/jobs/release"},
-	}
+	}, make(chan struct{}, maxLargeRetries)}
 	return p
 }
 
@@ -100,7 +81,7 @@ func (p *pool) set(change func()) {
 func (p *pool) makeRoom(change func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if change(); p.stopping || p.canClaim() {
+	if change(); p.stopping || p.claimer.canClaim() {
 		p.changed.Broadcast()
 	}
 }
@@ -119,44 +100,44 @@ func (p *pool) until(limit time.Duration, condition func() bool) {
 // goQuiet stops claiming jobs. The caller must hold the lock.
 func (p *pool) goQuiet() {
 	p.quiet = true
-	p.claims.interrupt()
-	p.releasePrefetched()
+	p.claimer.claims.interrupt()
+	p.claimer.startPrefetched()
 }
 
 func (p *pool) run() error {
 	p.logQueues()
-	for i := p.claims.most; i > 0; i-- {
-		go p.claimLoop()
+	for i := 0; i < maxOpenClaims; i++ {
+		go p.claimer.loop()
 	}
 	go p.forever(p.heartbeat)
-	go p.forever(p.stopExpired)
+	go p.forever(p.checkLeases)
 	p.mu.Lock()
 	p.until(noTimeout, func() bool { return p.stopping })
 	p.goQuiet()
 	close(p.shutdown)
-	p.log.Info("kathikon: shutting down", "jobs", len(p.held))
-	idle := func() bool { return len(p.held) == 0 || p.forced }
+	p.log.Info("kathikon: shutting down", "jobs", len(p.leases.held))
+	idle := func() bool { return len(p.leases.held) == 0 || p.forced }
 	cleanup := shortest(2*time.Second, p.Grace/2) // time for cancelled handlers to clean up
 	p.until(p.Grace-cleanup, idle)
-	for _, one := range p.held {
-		one.stop("shutdown")
+	for _, one := range p.leases.held {
+		one.job.stop("shutdown")
 	}
 	p.until(cleanup, idle)
 	if p.forced {
-		p.until(time.Second/2, func() bool { return len(p.held) == 0 })
+		p.until(time.Second/2, func() bool { return len(p.leases.held) == 0 })
 	}
 	p.endGrace()
 	p.until(2*bestEffortTimeout, func() bool { // closing the session would requeue these jobs instead of failing them
-		for _, one := range p.held {
-			if one.timedOut.Load() {
+		for _, one := range p.leases.held {
+			if one.job.timedOut.Load() {
 				return false
 			}
 		}
 		return true
 	})
-	for _, one := range p.held {
-		one.abandon("shutdown")
-		p.released[one.ID] = true
+	for _, one := range p.leases.held {
+		one.job.abandon("shutdown")
+		p.released[one.job.ID] = true
 	}
 	session, released, err := p.session, len(p.released), p.err
 	p.mu.Unlock()
@@ -175,20 +156,18 @@ func (p *pool) run() error {
 // isTransient reports whether the request got no definite response from a node, and so can be
 // retried.
 func isTransient(err error) bool {
-	var apiErr *Error
-	return !errors.As(err, &apiErr) || apiErr.Kind == nil || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
+	return asError(err).Kind == nil || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOutcomeUnknown)
 }
 
 // forever calls step repeatedly until the pool stops. It backs off after errors, so a failure
 // neither ends the loop nor makes it spin.
 func (p *pool) forever(step func() error) {
 	for pause := minBackoff; p.lifetime.Err() == nil; {
-		var apiErr *Error
 		switch err := step(); {
 		case err == nil:
 			pause = minBackoff
 			continue
-		case errors.Is(err, ErrNotFound) || errors.As(err, &apiErr) && apiErr.Type == "session":
+		case errors.Is(err, ErrNotFound) || asError(err).Type == "session":
 			p.set(p.loseSession)
 		case isTransient(err):
 			p.warnEvery("no response from the cluster", 5*time.Second, err)
@@ -196,7 +175,7 @@ func (p *pool) forever(step func() error) {
 			if !p.engine.survivesRejection && time.Since(p.firstSeen("refused")) > time.Minute {
 				p.engine.stop(err)
 			} else if p.warnEvery("the cluster rejected this worker", time.Minute, err) {
-				p.notifyError(err, nil)
+				p.slots.notifyError(err, nil)
 			}
 			pause = maxBackoff
 		}
@@ -233,58 +212,33 @@ func (p *pool) warnEvery(what string, interval time.Duration, err error) bool {
 	return isDue
 }
 
-// open creates the session, or renews it if isPoll is set, and applies any control request (quiet
-// or stop) in the response.
-func (p *pool) open(id string, isPoll bool) error {
+// open creates a session.
+func (p *pool) open() error {
 	host, _ := os.Hostname()
-	identity := fields{"name": truncate(p.Name, 64), "host": truncate(host, 64), "pid": os.Getpid()}
+	id, identity := newID(), fields{"name": truncate(p.Name, 64), "host": truncate(host, 64), "pid": os.Getpid()}
 	if p.environment.sessionMS != 0 {
 		identity["ttl_ms"] = p.environment.sessionMS
 	}
-	var response struct {
-		Number int
-		Wish   string
-	}
-	message := request{method: http.MethodPut, path: "/v1/sessions/" + id, body: identity, process: processID}
-	if err := p.client.call(p.lifetime, message, &response); err != nil {
-		return err
-	}
-	isNew := false
-	p.set(func() {
-		if isNew = response.Wish != "" && response.Wish != p.control; isNew {
-			p.control = response.Wish
-		}
-		if !isPoll {
-			p.lastControlPoll = time.Now()
-			p.session, p.number, p.lastHeartbeat = id, response.Number, p.lastControlPoll
+	err := p.client.call(p.lifetime, request{method: http.MethodPut, path: "/v1/sessions/" + id, body: identity, process: processID}, nil)
+	if err == nil {
+		p.set(func() {
+			p.session, p.lastHeartbeat = id, time.Now()
 			p.dropQueues(func(name string) bool { return namesOf(p.exclusive)[name] && !p.engine.assign(name, p) })
 			p.engine.noteSession(p, id)
-		} else if p.session == id && p.number != response.Number {
-			p.loseSession()
-		}
-	})
-	if isNew {
-		p.log.Info("kathikon: received a control request", "wish", response.Wish)
-		p.engine.setAll((*pool).goQuiet)
-		if response.Wish == "stop" {
-			p.engine.stop(nil)
-		}
+		})
 	}
-	return nil
+	return err
 }
 
-// loseSession forgets the session and stops its jobs, which other workers may now hold. The caller
-// must hold the lock.
+// loseSession forgets the session and stops its jobs. The caller must hold the lock.
 func (p *pool) loseSession() {
 	if p.session == "" { // another request has already noticed the loss
 		return
 	}
-	p.log.Warn("kathikon: the worker's session expired", "lost", len(p.held))
-	p.session, p.untracked = "", map[string]int{}
-	p.claims.abandon()
-	for _, one := range p.held {
-		one.abandon("lost")
-	}
+	p.log.Warn("kathikon: the worker's session expired", "lost", len(p.leases.held))
+	p.session = ""
+	p.claimer.claims.abandon()
+	p.carryOut(p.leases.loseSession())
 }
 
 // heartbeat opens the session if necessary and sends a heartbeat when one is due. The interval
@@ -292,82 +246,86 @@ func (p *pool) loseSession() {
 func (p *pool) heartbeat() error {
 	p.mu.Lock()
 	interval := shortest(maxHeartbeatInterval, p.environment.sessionLifetime()/3)
-	for _, one := range p.held {
-		interval = shortest(interval, one.lease()/3)
+	for _, one := range p.leases.held {
+		interval = shortest(interval, one.job.lease()/3)
 	}
-	// A heartbeat cannot tell the jobs of an undecodable response from those of an open claim.
-	recovers := p.undecodable != nil && len(p.claims.open) == 0
-	session, isDue, pollsControl := p.session, time.Since(p.lastHeartbeat) >= interval || recovers, time.Since(p.lastControlPoll) >= maxHeartbeatInterval
+	silence := time.Since(p.lastHeartbeat)
+	session, isDue := p.session, silence >= interval || silence >= time.Second && time.Since(p.lostClaim) < lostClaimTime
 	p.mu.Unlock()
 	if session == "" {
-		return p.open(newID(), false)
-	}
-	sleep(p.lifetime, minBackoff)
-	if !isDue && !pollsControl {
+		return p.open()
+	} else if sleep(p.lifetime, minBackoff); !isDue {
 		return nil
 	}
-	sent, response := time.Now(), page[Info]{}
-	timeout := clamp(interval*time.Duration(clamp(len(p.client.nodes), 1, 2)), nodeTimeout, 2*nodeTimeout) // one of several nodes gets half
+	var response struct {
+		Jobs []Info
+		Wish string
+	}
+	sent, timeout := time.Now(), clamp(interval*time.Duration(clamp(len(p.client.nodes), 1, 2)), nodeTimeout, 2*nodeTimeout) // one of several nodes gets half
 	err := p.client.call(p.lifetime, request{method: http.MethodPost, path: "/v1/sessions/" + session + "/heartbeat", timeout: timeout}, &response)
 	p.set(func() {
 		if err == nil && p.session == session {
 			p.lastHeartbeat = sent
-			p.reconcile(response.Jobs, recovers)
-			if pollsControl { // only now, because a poll would reopen an expired session
-				p.lastControlPoll = sent
-				go p.pollControl(session)
-			}
+			p.carryOut(p.leases.heartbeat(sent, response.Jobs, &p.claimer.claims))
+		}
+		if response.Wish != "" && response.Wish != p.control {
+			p.control = response.Wish
+			go p.obey(response.Wish)
 		}
 	})
 	return err
 }
 
-// pollControl asks for a control request. It runs in a separate goroutine, so that it delays no heartbeat.
-func (p *pool) pollControl(session string) {
-	if err := p.open(session, true); err != nil {
-		p.warnEvery("cannot poll for control requests", time.Minute, err)
+// obey applies a control request to all pools. It runs in a separate goroutine, so that a slow logger delays no heartbeat.
+func (p *pool) obey(wish string) {
+	p.log.Info("kathikon: received a control request", "wish", wish)
+	if p.engine.setAll((*pool).goQuiet); wish == "stop" {
+		p.engine.stop(nil)
 	}
 }
 
-// reconcile compares the jobs in a heartbeat response with the jobs that the worker holds.
-// Responses to claims and heartbeats can arrive in either order. With recovers, all unknown jobs come
-// from undecodable responses. The caller must hold the lock.
-func (p *pool) reconcile(theirs []Info, recovers bool) {
-	known, untracked := map[string]bool{}, map[string]int{}
-	for _, one := range theirs {
-		known[one.Token] = true
-		lastClaim, isOld := p.untracked[one.Token]
-		if held := p.held[one.Token]; held != nil {
-			if one.CancelRequested {
-				held.stop("cancelled")
-			}
-			continue
-		} else if !recovers && (!isOld || p.undecodable != nil || p.claims.hasOpenUpTo(lastClaim)) {
-			if !isOld { // a response may have been lost, so resend the claims now
-				p.claims.interrupt()
-				lastClaim = p.claims.last
-			}
-			untracked[one.Token] = lastClaim
-			continue
-		}
-		ending := or(p.undecodable, &outcome{"release", nil, errors.New("no claim delivered the job")})
-		if _, hasEnded := p.unreported[one.Token]; hasEnded {
-			ending = &outcome{"fail", nil, errors.New("the worker lost track of the job")}
-		}
-		p.log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", one.ID, "error", ending.cause)
-		go p.report(&Running{Info: one}, ending)
-	}
-	for token, one := range p.held {
-		if !known[token] && one.since.Before(p.lastHeartbeat) {
-			one.abandon("lost")
+// checkLeases waits for a moment, and stops the jobs whose leases have expired.
+func (p *pool) checkLeases() error {
+	sleep(p.lifetime, leaseCheckInterval)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.carryOut(p.leases.check(time.Now()))
+	return nil
+}
+
+// carryOut performs the actions of leases. The caller must hold the lock.
+func (p *pool) carryOut(actions []action) {
+	for _, one := range actions {
+		switch job := one.job; {
+		case one.verb == "resend":
+			p.claimer.claims.interrupt()
+		case one.verb != "stop": // if this try fails, the next heartbeat repeats the action
+			go p.log.Error("kathikon: the cluster assigned a job to this worker, but it is not running here", "job", job.ID, "action", one.verb)
+			go p.reporter.send(job, &outcome{one.verb, nil, errors.New("the worker lost track of the job")}, &receipt{})
+		case one.reason == "lost":
+			job.abandon("lost")
+		case one.reason == "cancelled":
+			job.stop("cancelled")
+		case !job.mayBeOver.Swap(true): // the outcome is still reported, and the cluster rejects it if the lease is really lost
+			job.stop("lost")
+			go p.log.Warn("kathikon: stopping a job, because no node responded before the lease expired", "job", job.ID)
 		}
 	}
-	for token, ended := range p.unreported {
-		if !known[token] && ended.Before(p.lastHeartbeat) {
-			delete(p.unreported, token)
+}
+
+// finish reports a job's outcome. The worker holds the job until the cluster has responded and any
+// OnDiscard hook has returned.
+func (p *pool) finish(r *Running, ending *outcome) {
+	defer r.cancel()
+	state := p.reporter.report(r, ending)
+	if state == "discarded" && ending.verb == "fail" {
+		p.notifyDiscard(p.lifetime, r.Info, p.client, ending.cause)
+	} else if state == "cancelled" && ending.fields["confirm_cancel"] == nil {
+		p.log.Warn("kathikon: job was cancelled", "job", r.ID, "task", r.Task)
+	}
+	p.makeRoom(func() {
+		if p.leases.forget(r.Token, state != "", time.Now()); p.stopping && ending.verb == "release" {
+			p.released[r.ID] = true
 		}
-	}
-	if p.untracked = untracked; recovers {
-		p.undecodable = nil
-	}
+	})
 }

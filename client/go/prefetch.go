@@ -40,39 +40,23 @@ func (p *prefetcher) noteClaim(extra int, isFull bool, concurrency int) {
 	p.target = clamp(clamp(p.target, 0, p.limit), 0, int(clamp(affordable, 0, maxClaimJobs)))
 }
 
-// startPrefetched fills the unreserved slots from the buffer, or releases the buffer's jobs if they must
-// not start anymore. The caller must hold the lock.
-func (p *pool) startPrefetched() {
-	f := &p.prefetch
-	if len(f.buffer) > 0 && (p.quiet || p.stopping || time.Since(f.buffer[0].since) >= maxBufferWait) {
-		p.releasePrefetched()
+// startPrefetched fills the unreserved slots from the buffer. If its jobs must not start anymore, it releases them,
+// and prefetching starts again from 0. The caller must hold the lock.
+func (c *claimer) startPrefetched() {
+	p := &c.prefetch
+	isOver := len(p.buffer) > 0 && (c.quiet || c.stopping || time.Since(p.buffer[0].since) >= maxBufferWait)
+	if isOver {
+		p.target, p.meanTime = 0, 0
 	}
-	for len(f.buffer) > 0 && p.busy+p.claims.reserved < p.Concurrency {
-		next := f.buffer[0]
-		f.buffer[0], f.buffer = nil, f.buffer[1:]
-		if next.stopReason() != "" {
-			go p.giveBack(next)
-		} else {
-			p.busy++
-			go p.job(next, false)
+	for len(p.buffer) > 0 && (isOver || c.freeSlots() > 0) {
+		next := p.buffer[0]
+		switch p.buffer[0], p.buffer = nil, p.buffer[1:]; {
+		case next.stopReason() == "cancelled":
+			go c.finish(next, failure(errors.New("the job was cancelled before it started"), "cancelled"))
+		case next.stopReason() != "" || isOver:
+			go c.finish(next, &outcome{verb: "release"}) // costs no attempt
+		default:
+			c.slots.start(next)
 		}
 	}
-}
-
-// releasePrefetched gives all unstarted jobs back, and makes prefetching start again from 0. The
-// caller must hold the lock.
-func (p *pool) releasePrefetched() {
-	for _, one := range p.prefetch.buffer {
-		go p.giveBack(one)
-	}
-	p.prefetch.buffer, p.prefetch.target, p.prefetch.meanTime = nil, 0, 0
-}
-
-// giveBack releases an unstarted job, which costs no attempt, or confirms its cancellation.
-func (p *pool) giveBack(r *Running) {
-	ending := &outcome{verb: "release"}
-	if r.stopReason() == "cancelled" {
-		ending = failure(errors.New("the job was cancelled before it started"), "cancelled")
-	}
-	p.finish(r, ending)
 }

@@ -50,7 +50,7 @@ func (c *Client) traceContext(ctx context.Context) string {
 	if tracing == nil || tracing.Inject == nil {
 		return ""
 	}
-	c.callTracing("Inject", func() { tracing.Inject(ctx, carrier) })
+	callHook(c.log, "the tracing function Inject", func() { tracing.Inject(ctx, carrier) })
 	parent := carrier["traceparent"]
 	if whole := strings.TrimSpace(parent + " " + carrier["tracestate"]); parent != "" && len(whole) <= maxTraceBytes {
 		return whole
@@ -72,7 +72,7 @@ func (c *Client) startSpan(r *Running) (context.Context, func(error)) {
 	}
 	var ctx context.Context
 	var end func(error, string)
-	if c.callTracing("Start", func() { ctx, end = c.config.Tracing.Start(r.ctx, span) }); ctx == nil {
+	if callHook(c.log, "the tracing function Start", func() { ctx, end = c.config.Tracing.Start(r.ctx, span) }); ctx == nil {
 		ctx = r.ctx
 	}
 	return ctx, func(err error) {
@@ -80,7 +80,7 @@ func (c *Client) startSpan(r *Running) (context.Context, func(error)) {
 			err = errors.New("time limit")
 		}
 		if end != nil {
-			c.callTracing("end", func() { end(spanError(err)) })
+			callHook(c.log, "the tracing function end", func() { end(spanError(err)) })
 		}
 	}
 }
@@ -94,10 +94,4 @@ func spanError(err error) (error, string) {
 		typed = requested.cause
 	}
 	return explain(err), fmt.Sprintf("%T", typed)
-}
-
-func (c *Client) callTracing(name string, hook func()) {
-	if crash := guard(func() error { hook(); return nil }); crash != nil {
-		c.log.Error("kathikon: the tracing function "+name+" panicked", "error", crash)
-	}
 }

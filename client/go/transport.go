@@ -233,11 +233,8 @@ func (c *Client) try(ctx context.Context, node *node, r request, header http.Hea
 	}
 	// Use the content type to distinguish a node's response from a proxy's page. Every /v1 route
 	// except the backup returns JSON. Metrics and health checks do not.
-	if response.StatusCode >= 300 && isJSON(response) {
-		rejection := problem{Status: response.StatusCode}
-		if err = json.Unmarshal(text, &rejection); err != nil {
-			return nil, true, err
-		}
+	rejection := problem{Status: response.StatusCode}
+	if response.StatusCode >= 300 && isJSON(response) && json.Unmarshal(text, &rejection) == nil && !rejection.isForeign() {
 		apiErr := rejection.error()
 		if apiErr.Type == "cluster" {
 			c.abandon(message.URL.Hostname(), link) // the next connection repeats the lookup

@@ -79,7 +79,7 @@ defmodule PoolsTest do
 
   test "a task's pool gives up a forbidden queue only if no task names it" do
     pool = Enum.find(Plan.plan!(workers: [Charge], queues: [:urgent, :charges]), & &1[:client].bound)
-    rejection = &%Kathikon.Error{status: 403, message: "user 'u' may not claim from queue '#{&1}'"}
+    rejection = &%Kathikon.Error{status: 403, queue: &1}
     assert Plan.forbidden(pool[:queues], pool[:optional], rejection.("urgent")) == "urgent"
     refute Plan.forbidden(pool[:queues], pool[:optional], rejection.("charges"))
   end

@@ -1,6 +1,6 @@
 defmodule PrefetchTest do
   use ExUnit.Case, async: true
-  alias Kathikon.{Client, Job, Pool, Prefetch}
+  alias Kathikon.{Claimer, Client, Job, Leases, Pool, Prefetch}
 
   defp full_claim(p), do: Prefetch.claimed(p, List.duplicate("1", p.count), true)
   defp counts(p), do: p |> Stream.iterate(&full_claim/1) |> Enum.take(6) |> Enum.map(& &1.count)
@@ -19,15 +19,15 @@ defmodule PrefetchTest do
   end
 
   test "a prefetched job does not start after a heartbeat shows that it was cancelled or lost" do
-    client = Client.new()
-    held = Map.new(~w(cancelled lost kept), &{&1, %{job: %Job{id: Job.new_id()}, lease_ms: 60_000, since: 0, until: 0}})
-    prefetch = Prefetch.claimed(after_handler(10), Map.keys(held), true)
-    pool = %Pool{client: client, held: held, prefetch: prefetch, tasks: %{{:heartbeat, 1} => self()}}
+    tokens = ~w(cancelled lost kept)
+    leases = Enum.reduce(tokens, %Leases{}, &Leases.hold(&2, &1, %{job: %Job{id: Job.new_id()}}, 60_000, 0, 0))
+    claimer = %Claimer{prefetch: Prefetch.claimed(after_handler(10), tokens, true)}
+    pool = %Pool{client: Client.new(), leases: leases, claimer: claimer, tasks: %{{:heartbeat, 1} => self()}}
     pool = %{pool | stopping: :atomics.new(1, [])}
     jobs = [%{"token" => "cancelled", "cancel_requested" => true}, %{"token" => "kept", "cancel_requested" => false}]
 
     {:noreply, pool} = Pool.handle_info({:done, {:heartbeat, 1}, self(), {:ok, %{"jobs" => jobs}}}, pool)
-    assert pool.prefetch.tokens == ["kept"]
+    assert pool.claimer.prefetch.tokens == ["kept"]
     assert [{_, "lost", {:release, _}}] = pool.reporter.waiting
     assert_receive {:done, {:report, "cancelled"}, _, _}
   end

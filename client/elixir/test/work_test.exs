@@ -260,7 +260,15 @@ defmodule WorkTest do
     assert Kathikon.result(ask(&{:ok, Kathikon.stopping?(&1)})) == {:ok, false}
   end
 
-  test "a job that the worker cannot decode is snoozed without using an attempt" do
+  test "a job that the worker cannot decode is snoozed without using an attempt, and its neighbors run" do
+    neighbors =
+      for fields <- [%{args: %{n: 1}}, %{args_text: "{not JSON"}, %{args_text: " 1"}],
+          do:
+            elem(
+              Kathikon.request("POST", "/v1/jobs", Map.merge(fields, %{worker: "MyWorker", queue: "undecodable"})),
+              1
+            )
+
     body = {"application/json", ~S({"worker":"MyWorker","queue":"undecodable","args":{"n":1e999}})}
     {:ok, %{"id" => id}} = Kathikon.request("POST", "/v1/jobs", body)
     start_supervised!({Kathikon, workers: [MyWorker], queues: [:undecodable], name: "undecodable", grace: 0})
@@ -273,6 +281,7 @@ defmodule WorkTest do
     end
 
     assert %{"id" => ^id, "state" => "scheduled", "attempts" => 0} = wait.(wait)
+    assert Enum.map(neighbors, &Kathikon.result(&1["id"])) == [ok: %{"n" => 1}, ok: "{not JSON", ok: " 1"]
   end
 
   # Repeats the updates, because the worker drops an update that times out. Returns the exit signal's reason.

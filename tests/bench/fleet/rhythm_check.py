@@ -36,9 +36,9 @@ RHYTHM = {name: int(value) for name, value in re.findall(r"#define (\w+) +(\d+)"
 CONSTANTS = ("CLAIM_WAIT_MS", "POLL_SILENCE_MS", "HEARTBEAT_MS")
 PACKAGES = (
     ("ruby/lib/kathikon", 1000, "worker/claimer.rb CLAIM_WAIT", "transport/silence.rb LONG_POLL_DELAY", "worker/pool.rb HEARTBEAT_MAX"),
-    ("go", 1, "pool.go claimWait", "silence.go maxPollSilence", "pool.go maxHeartbeatInterval"),
+    ("go", 1, "claimer.go claimWait", "silence.go maxPollSilence", "pool.go maxHeartbeatInterval"),
     ("javascript/lib", 1, "worker/claimer.js waitMs", "transport/silence.js quietPollMs", "worker/pool.js beatMs"),
-    ("elixir/lib/kathikon", 1, "worker/pool.ex @wait_ms", "transport/silence.ex @poll_patience_ms", "worker/pool.ex @heartbeat_ms"),
+    ("elixir/lib/kathikon", 1, "worker/claimer.ex @wait_ms", "transport/silence.ex @poll_patience_ms", "worker/pool.ex @heartbeat_ms"),
 )
 
 

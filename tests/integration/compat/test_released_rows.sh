@@ -52,6 +52,8 @@ current)
   omitted+='|^(step, (rollback|failed commit|failure after commit)|an unmarked step runs again)'
   # These rows expect that a worker releases the jobs of an unreadable claim at once, and then claims them singly.
   omitted+='|^a (claim|job) unreadable'
+  # This row expects a poll for control requests, which now arrive with the heartbeats.
+  omitted+='|^heartbeats, held poll'
   for file in "$suite"/*rows.json; do
     jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not) | if .steps[-1][-1] == "release 0.5" then .steps |= .[:-2] else . end)' \
       "$file" >"$scratch/rows" || fail "cannot read $file"

@@ -19,10 +19,11 @@ defmodule Kathikon.Error do
 
   `type` is the API's error type, and `status` is the HTTP status or 0. `field` names the invalid
   field, and `holder` is the id of the job holding the unique key. `member` is the id of a duplicate
-  that waits for the holder in its batch. `job` holds the job or jobs that were sent or awaited.
+  that waits for the holder in its batch. `queue` is the queue that a claim may not use. `job` holds the
+  job or jobs that were sent or awaited.
   """
 
-  defexception [:reason, :message, :field, :holder, :member, :job, type: "", status: 0]
+  defexception [:reason, :message, :field, :holder, :member, :queue, :job, type: "", status: 0]
 
   @type refusal() :: :invalid | :refused | :not_found | :conflict | :full
   @type t() :: %Kathikon.Error{
@@ -33,6 +34,7 @@ defmodule Kathikon.Error do
           field: String.t() | nil,
           holder: String.t() | nil,
           member: String.t() | nil,
+          queue: String.t() | nil,
           job: Kathikon.Job.t() | [Kathikon.Job.t()] | nil
         }
 
@@ -51,7 +53,8 @@ defmodule Kathikon.Error do
       status: status,
       field: problem["field"],
       holder: problem["holder"],
-      member: problem["member"]
+      member: problem["member"],
+      queue: problem["queue"]
     }
   end
 end

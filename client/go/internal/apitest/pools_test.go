@@ -136,7 +136,7 @@ func TestAPoolDropsAQueueThatIsAlreadyServedOrForbidden(t *testing.T) {
 				if isSecond && !claims.has(`["a"]`) {
 					refuses(503, "unavailable")(w, r)
 				} else if cluster == "2" && strings.Contains(string(body), `["a"`) {
-					says(403, "application/problem+json", `{"type":"urn:kathikon:refused","detail":"user 'u' may not claim from queue 'a'"}`)(w, r)
+					says(403, "application/problem+json", `{"type":"urn:kathikon:refused","queue":"a"}`)(w, r)
 				} else {
 					claims.Info(string(body))
 					says(200, "application/json", `{"number":1,"jobs":[]}`)(w, r)

@@ -2,15 +2,24 @@ defmodule Kathikon.JSONDecoder do
   @moduledoc false
   # A JSON decoder for OTP releases before 27, which have none. See Kathikon.JSON.
 
-  @spec decode(binary()) :: {:ok, term()} | {:error, String.t()}
-  def decode(text) do
+  # Returns the value, or the offset of a syntax error. :out_of_range is for a float such as 1e999, or a bad escape.
+  @spec parse(binary()) :: {:ok, term()} | {:invalid, non_neg_integer()} | :out_of_range
+  def parse(text) do
     {value, rest} = value(skip_space(text))
     if skip_space(rest) == "", do: {:ok, value}, else: syntax_error(rest)
   rescue
-    # Raised for a float such as 1e999 or an escape such as \uwxyz.
-    ArgumentError -> {:error, "not valid JSON: a number or an escape is out of range"}
+    ArgumentError -> :out_of_range
   catch
-    {:no_json, rest} -> {:error, "not valid JSON at byte #{byte_size(text) - byte_size(rest)}"}
+    {:no_json, rest} -> {:invalid, byte_size(text) - byte_size(rest)}
+  end
+
+  @spec decode(binary()) :: {:ok, term()} | {:error, String.t()}
+  def decode(text) do
+    case parse(text) do
+      :out_of_range -> {:error, "not valid JSON: a number or an escape is out of range"}
+      {:invalid, offset} -> {:error, "not valid JSON at byte #{offset}"}
+      decoded -> decoded
+    end
   end
 
   defp syntax_error(rest), do: throw({:no_json, rest})

@@ -161,8 +161,7 @@ defmodule Kathikon.Checkpoint do
 
   defp request(s, method, body) do
     with {:error, error} = failure <- Transport.call(s.lease.client, method, s.path, body) do
-      lost = error.type == "fenced" or String.contains?(error.message, "no job has that id")
-      if lost, do: Attempt.stop(s.lease.attempt, :lost)
+      if error.type in ["fenced", "not_found"], do: Attempt.stop(s.lease.attempt, :lost)
       failure
     end
   end

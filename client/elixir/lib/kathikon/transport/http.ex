@@ -15,12 +15,12 @@ defmodule Kathikon.HTTP do
   @idle_ms 30_000
   @fresh_ms 2000
   @socket [:binary, active: false, nodelay: true, buffer: @piece, send_timeout: 60_000]
-  @not_plain " did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://"
+  @not_plain "it did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://"
 
-  @type response() :: {:ok, pos_integer(), String.t(), map(), binary()} | {:error, String.t(), boolean()}
+  @type response() :: {:ok, pos_integer(), String.t(), map(), binary()} | {:error, term(), boolean()}
 
   # Sends one request. Returns {:ok, status, type, headers, body} if a node responded. Otherwise
-  # returns {:error, message, sent}, where `sent` is true if the node may have received the request.
+  # returns {:error, cause, sent}, where `sent` is true if the node may have received the request.
   # `auth` is the list with the Authorization header, and `ms` is the timeout for each read. If
   # `silence` finds a better node, the request ends early and the next call starts at that node.
   @spec request(Client.t(), map(), list(), list(), non_neg_integer(), Silence.t() | nil) :: response()
@@ -68,7 +68,7 @@ defmodule Kathikon.HTTP do
       # applied the request before it closed the connection.
       with :closed <- exchange(conn, call), {:error, message, _} <- send_request(call), do: {:error, message, true}
     else
-      with {:ok, conn} <- open(call), :closed <- exchange(conn, call), do: {:error, describe(:closed), true}
+      with {:ok, conn} <- open(call), :closed <- exchange(conn, call), do: {:error, :closed, true}
     end
   end
 
@@ -138,12 +138,13 @@ defmodule Kathikon.HTTP do
       # Discard a result that arrived just after the timeout.
       receive_within.(0)
       Connections.close(owner)
-      {:error, describe(reason), false}
+      {:error, reason, false}
     end
   end
 
   # Returns the message for a failed connection.
   @spec describe(term()) :: String.t()
+  def describe(text) when is_binary(text), do: text
   def describe(:closed), do: "the connection was closed"
   def describe(:timeout), do: "no response"
   def describe({:tls_alert, {_, text}}), do: "#{text}"
@@ -178,7 +179,7 @@ defmodule Kathikon.HTTP do
       if keep, do: Connections.put(call.destination, conn), else: Connections.close(conn)
       response
     else
-      {:error, :timeout} -> close(conn, {:error, describe(:timeout), true})
+      {:error, :timeout} -> close(conn, {:error, :timeout, true})
       {:error, _} -> close(conn, :closed)
     end
   rescue

@@ -130,10 +130,10 @@ defmodule Kathikon.Transport do
     {node_ms, if(upload, do: upload_ms, else: node_ms)}
   end
 
-  defp handle_result({:error, message, sent}, call, node) do
-    silent = message == HTTP.describe(:timeout)
+  defp handle_result({:error, why, sent}, call, node) do
+    silent = why == :timeout
     advice = if silent and sent and Nodes.get({:cluster, call.client.nodes}) == nil, do: @login_advice
-    retry(%{call | met_silence: call.met_silence or silent}, node, "#{message}#{advice}", sent, 0)
+    retry(%{call | met_silence: call.met_silence or silent}, node, "#{HTTP.describe(why)}#{advice}", sent, 0)
   end
 
   defp handle_result({:ok, status, _, headers, body}, call, node) when status >= 300 do
@@ -141,10 +141,21 @@ defmodule Kathikon.Transport do
     ms = with {seconds, _} <- Integer.parse(headers["retry-after"] || ""), do: 1000 * seconds, else: (_ -> 0)
 
     cond do
-      status in [503, 504] -> retry(call, node, error.message, status == 504, ms)
-      status == 401 and has_new_token?(call) -> retry(%{call | changed_token: true}, node, error.message, false, 0)
-      error.type == "cluster" -> other_cluster(put_in(call.foreign[node], headers["kathikon-cluster"]), node, error)
-      true -> {{:error, error}, call.maybe_done}
+      status in [503, 504] ->
+        retry(call, node, error.message, status == 504, ms)
+
+      status == 401 and has_new_token?(call) ->
+        retry(%{call | changed_token: true}, node, error.message, false, 0)
+
+      # A proxy's 404 must not pass for a lost job or session.
+      status == 404 and error.type != "not_found" ->
+        retry(call, node, "HTTP status 404 did not come from a node", true, 0)
+
+      error.type == "cluster" ->
+        other_cluster(put_in(call.foreign[node], headers["kathikon-cluster"]), node, error)
+
+      true ->
+        {{:error, error}, call.maybe_done}
     end
   end
 
@@ -188,7 +199,7 @@ defmodule Kathikon.Transport do
   # Retries on the next node if time remains. The backoff and Retry-After apply only after every node
   # has been tried.
   defp retry(%{client: %{nodes: nodes}} = call, node, message, sent, retry_after_ms) do
-    message = "#{HTTP.authority(node)}#{if String.starts_with?(message, " did not"), do: "", else: ": "}#{message}"
+    message = "#{HTTP.authority(node)}: #{message}"
     # An earlier error is more useful than a timeout.
     last_error = if call.last_error && now() >= call.timeout_at, do: call.last_error, else: message
     call = %{call | failed: call.failed + 1, maybe_done: call.maybe_done or sent, last_error: last_error}

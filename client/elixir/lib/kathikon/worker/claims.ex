@@ -18,31 +18,17 @@ defmodule Kathikon.Claims do
   # - ample: prefetching is ample
   defstruct open: %{}, last: 0, limit: 1, backlog: false, ample: false
   @type t() :: %__MODULE__{open: %{pos_integer() => claim()}}
-  # `extra` is true if other claims were open when the claim began. `undecodable` is the decoder's error.
-  @type claim() :: %{
-          count: pos_integer(),
-          prefetch: non_neg_integer(),
-          extra: boolean(),
-          overdue: boolean(),
-          undecodable: String.t() | nil
-        }
+  # `extra` is true if other claims were open when the claim began.
+  @type claim() :: %{count: pos_integer(), prefetch: non_neg_integer(), extra: boolean(), overdue: boolean()}
 
   @spec reserved(t()) :: non_neg_integer()
   def reserved(c), do: Enum.sum(for {_, claim} <- c.open, do: claim.count)
 
   @spec can_begin?(t()) :: boolean()
-  def can_begin?(c),
-    do: map_size(c.open) < c.limit and not open_up_to?(c, c.last + 1 - @numbers_kept) and errors(c) == []
+  def can_begin?(c), do: map_size(c.open) < c.limit and not open_up_to?(c, c.last + 1 - @numbers_kept)
 
   @spec open_up_to?(t(), integer()) :: boolean()
   def open_up_to?(c, last), do: Enum.any?(c.open, fn {number, _} -> number <= last end)
-
-  # Returns an error if only undecodable claims are open. Until then, a heartbeat cannot tell their
-  # jobs from those of other claims.
-  @spec error_to_recover(t()) :: String.t() | nil
-  def error_to_recover(c), do: if(length(errors(c)) == map_size(c.open), do: List.first(errors(c)))
-
-  defp errors(c), do: for({_, %{undecodable: why}} <- c.open, why, do: why)
 
   # Adds a claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
   @spec begin(t(), pos_integer(), non_neg_integer()) :: t()
@@ -51,7 +37,7 @@ defmodule Kathikon.Claims do
     # Other claims may reserve all other slots.
     share = if Enum.any?(c.open, fn {_, other} -> other.prefetch > 0 end), do: 0, else: min(wanted, count)
     prefetch = if c.ample, do: wanted, else: share
-    claim = %{count: count, prefetch: prefetch, extra: c.open != %{}, overdue: false, undecodable: nil}
+    claim = %{count: count, prefetch: prefetch, extra: c.open != %{}, overdue: false}
     %{c | last: c.last + 1, open: Map.put(c.open, c.last + 1, claim)}
   end
 

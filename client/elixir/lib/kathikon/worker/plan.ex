@@ -61,10 +61,8 @@ defmodule Kathikon.Plan do
 
   # Returns the optional queue for which the cluster has rejected a claim of several queues, or nil.
   @spec forbidden([String.t()], [String.t()], Error.t()) :: String.t() | nil
-  def forbidden([_, _ | _] = queues, optional, %{status: 403, message: message}),
-    do: Enum.find(queues, &(&1 in optional and message =~ "queue '#{name(&1)}'"))
-
-  def forbidden(_, _, _), do: nil
+  def forbidden(queues, optional, error),
+    do: if(length(queues) > 1, do: Enum.find(queues, &(&1 in optional and name(&1) == error.queue)))
 
   # Returns the slots that queues share, and the slots of each named queue.
   defp concurrency!(limits) when is_list(limits) or (is_map(limits) and not is_struct(limits)) do

@@ -39,10 +39,8 @@ defmodule Kathikon.Prefetch do
 
   defp resize(p, _, _), do: %{p | count: 0}
 
-  # Returns the job to start, the jobs to release, or nil if there is nothing to do.
+  # Returns the job to start, the jobs to release, or nil if they must wait. The buffer must not be empty.
   @spec next(t(), boolean(), boolean()) :: {:start, String.t(), t()} | {:release, [String.t()], t()} | nil
-  def next(%{tokens: []}, _, _), do: nil
-
   def next(%{tokens: [token | rest]} = p, slot_free, quiet) do
     cond do
       quiet or now() >= p.release_at -> {:release, p.tokens, %{p | tokens: [], count: 0, mean_us: nil}}

@@ -28,13 +28,6 @@ defmodule Kathikon.Trouble do
     end
   end
 
-  # Returns the failure reason for a job with an unknown task.
-  @spec no_handler(t(), String.t()) :: String.t()
-  def no_handler(t, name) do
-    minutes = div(t.deploy_wait_ms, 60_000)
-    "this worker has had no handler for #{name}#{if minutes > 1, do: " for #{minutes} minutes"}"
-  end
-
   # Returns the outcome for a job that this worker cannot run. During a deploy a newer worker may be
   # able to, so at first the job is snoozed without using an attempt.
   @spec pass_on(t(), term(), String.t()) :: {Outcome.t(), t()}
