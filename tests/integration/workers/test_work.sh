@@ -142,6 +142,18 @@ kill -TERM "$worker"
 wait "$worker" || fail "the worker ended with $? after SIGTERM"
 passed 'a cancelled command that exits with 0 completes its job only if it ignores SIGTERM'
 
+rm "$scratch"/{catches,ignores,stopped}
+# shellcheck disable=SC2016 # the words with $ are for the command
+start_worker --exec 'read -r args; eval "$args"' --queue early --concurrency 2 --signal-early --grace 1h
+stops=$(enqueue early --args "trap 'touch $scratch/stopped; exit 0' TERM; touch $scratch/catches; sleep 3600 & wait")
+ignores=$(enqueue early --args "trap '' TERM; touch $scratch/ignores; until [ -e $scratch/stopped ]; do sleep 0.1; done; sleep 1; echo paid")
+within 10 test -e "$scratch/catches" -a -e "$scratch/ignores" || fail 'the commands did not start'
+kill -TERM "$worker"
+wait "$worker" || fail "the worker ended with $? after SIGTERM"
+expect_job "$ignores" completed paid
+has_state "$stops" available || fail "the stopped job is $(field "$stops" .state), not requeued"
+passed 'in a shutdown, a command that exits with 0 completes its job only if it ignores SIGTERM'
+
 # ---- What the command itself asks of the cluster ----
 
 asks=$(enqueue asks)
