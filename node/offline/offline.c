@@ -113,6 +113,11 @@ static void print_snapshot(const struct verified *found)
 static void print_state(const struct verified *found)
 {
     char when[LOG_TIME_SIZE];
+    if (found->admits_anonymous) { /* kathikon-setup reads this line. */
+        (void)fputs("users     anonymous has permissions", stdout);
+        if (found->members.count == 1) (void)printf(" (peer %s)", found->members.at[0].address);
+        (void)putchar('\n');
+    }
     offline_time_text(found->wall_ms, when);
     (void)printf("state     of %s, %llu KiB in memory, digest %016llx\nintact\n", when,
                  LL(found->state_bytes / 1024), LL(found->digest));
@@ -134,10 +139,6 @@ static void print_data_dir(const struct verified *found)
     } else {
         (void)printf("log       entries %llu to %llu\n", LL(found->first_index),
                      LL(found->last_index));
-    }
-    if (found->is_open_with_users && found->members.count == 1) { /* kathikon-setup reads this. */
-        (void)printf("users     exist, but anonymous has full access (peer %s)\n",
-                     found->members.at[0].address);
     }
     print_state(found);
 }

@@ -63,17 +63,11 @@ static enum kth_status entries_apply(struct replica *r, struct error *err)
     return KTH_OK;
 }
 
-static bool is_open_with_users(const struct fsm *fsm)
+static bool admits_anonymous(const struct fsm *fsm)
 {
     struct fsm_user anonymous;
-    struct user_right right;
-    if (fsm_user_count(fsm) == 0 || !fsm_user_find(fsm, slice_text(USER_ANONYMOUS), &anonymous)) {
-        return false;
-    }
-    while (user_right_next(&anonymous.rights, &right)) {
-        if (right.verbs == COMMAND_VERB_CLUSTER) return true;
-    }
-    return false;
+    return fsm_user_find(fsm, slice_text(USER_ANONYMOUS), &anonymous) && !anonymous.is_default &&
+           anonymous.right_count > 0;
 }
 
 static void fill(const struct replica *r, struct verified *verified)
@@ -88,7 +82,7 @@ static void fill(const struct replica *r, struct verified *verified)
     verified->wall_ms = fsm_wall_ms(r->fsm);
     verified->state_bytes = fsm_state_bytes(r->fsm);
     verified->members = r->members;
-    verified->is_open_with_users = is_open_with_users(r->fsm);
+    verified->admits_anonymous = admits_anonymous(r->fsm);
 }
 
 enum kth_status verify_directory(const struct replica_options *options, struct disk *disk,
@@ -153,6 +147,7 @@ enum kth_status verify_backup(const struct fsm_options *options, struct disk *di
             .digest = meta.digest,
             .wall_ms = fsm_wall_ms(fsm),
             .state_bytes = fsm_state_bytes(fsm),
+            .admits_anonymous = admits_anonymous(fsm),
         };
     }
     fsm_free(fsm);

@@ -25,8 +25,7 @@ struct verified {
     uint64_t wall_ms;     /* The leader's wall time at the last entry. */
     uint64_t state_bytes;
     struct members members; /* The newest configuration. Empty for a backup. */
-    /* An administrator has given `anonymous` full access. False for a backup. */
-    bool is_open_with_users;
+    bool admits_anonymous;  /* An administrator has given `anonymous` a permission. */
 };
 
 /* Verifies the data directory on @disk without changing it. Pass the same @options as for startup;

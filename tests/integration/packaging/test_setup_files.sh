@@ -111,17 +111,21 @@ passed 'an unreadable CA or access token is rejected with the cause'
 # ---- The installation ----
 start_node old --segment_size 8M
 quietly "$kathikon" user set anonymous cluster
+quietly "$kathikon" cluster backup open.kth
 stop_node old
+"$kathikond" --verify open.kth | matches '^users  *anonymous has permissions$' || fail 'the summary of an open backup omits anonymous'
 printf '%s\n' "data = \"$scratch/old\"" "advertise_client = '192.0.2.1:7600'" 'tls_clients = true' >prod/settings.conf
 works renew prod
 archived backup.conf | matches -x "KATHIKON_TOKEN_FILE=$scratch/old/pass" || fail "the backup has $(archived backup.conf)"
 rejects 'has the data of an earlier node' install <prod/node-1.tar
-rejects 'anonymous has full access' install --use-data <prod/node-1.tar
-[ ! -e etc/kathikond.conf ] || fail 'the open node has got the settings for the network'
-start_node old --segment_size 8M
-quietly "$kathikon" user set admin cluster --token-from - <prod/admin.token
-quietly "$kathikon" --token-file old/pass user set anonymous none
-stop_node old
+for narrower in 'enqueue:*' none; do
+  rejects 'anonymous has permissions' install --use-data <prod/node-1.tar
+  [ ! -e etc/kathikond.conf ] || fail 'the open node has got the settings for the network'
+  start_node old --segment_size 8M
+  quietly "$kathikon" --token-file old/pass user set admin cluster --token-from - <prod/admin.token
+  quietly "$kathikon" --token-file old/pass user set anonymous "$narrower"
+  stop_node old
+done
 works install --use-data <prod/node-1.tar
 cp prod/node-1.tar installed.tar
 echo "data = $scratch/new" >prod/settings.conf
