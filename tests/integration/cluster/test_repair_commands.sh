@@ -63,6 +63,23 @@ jq -eR --arg id "${command##* }" --arg said "$said" 'fromjson? | .node == 2 and 
 expect_text "$scratch/out" "$(jq -rR 'fromjson? | "up to entry \(.entry) of term \(.term),"' "$scratch/out")"
 passed "the chart's report has the same facts as JSON, and omits the manual steps"
 
+# This kubectl runs the init container when it is asked for the container's log.
+cat >"$scratch/chart/kubectl" <<SCRIPT
+#!/bin/sh
+cd '$scratch/chart'
+case \$1 in
+create) for pair; do case \$pair in --from-literal=*) pair=\${pair#*=} && printf %s "\${pair#*=}" >"\${pair%%=*}" ;; esac; done ;;
+logs) POD=\$2 KATHIKON_DATA='$scratch/c/2' sh ./recover.sh 2>&1 ;;
+esac
+SCRIPT
+chmod +x "$scratch/chart/kubectl"
+recover() { PATH=$scratch/chart:$PATH deploy/helm/kathikon/scripts/recover "$1" kathikon-1 >"$scratch/out" 2>&1; }
+recover inspect || fail "recover inspect: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'up to entry'
+recover 'force-new-cluster 0123456789abcdef' && fail "a rejected recovery counts as a success: $(cat "$scratch/out")"
+expect_text "$scratch/out" 'start with their old data: kathikon-1'
+passed "the chart's script fails if a pod rejects the request"
+
 # This rclone downloads a file that is not a backup.
 cat >"$scratch/chart/rclone" <<'SCRIPT'
 #!/bin/sh

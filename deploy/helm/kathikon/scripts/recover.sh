@@ -60,7 +60,7 @@ if grep -qsxF -e "$performed" "$volume/recoveries"; then
 fi
 
 # If kathikond rejects a forced recovery or a rejoin, it prints the reason and the node starts with its data. The request
-# still counts as performed, because it must not take effect at some later restart.
+# still counts as performed, because it must not take effect at some later restart. The script `recover` reads both messages.
 case "$action ${argument:+ARGUMENT}" in
 'inspect ') node --json --force-new-cluster ask 2>&1 || true ;; # A report exits with 64.
 'force-new-cluster ARGUMENT') node --force-new-cluster "$argument" || echo 'recovery: the forced recovery was rejected' ;;
