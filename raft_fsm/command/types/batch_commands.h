@@ -250,9 +250,8 @@ struct before_result {
 enum kth_status before_result_decode(struct slice body, struct before_result *result_out);
 
 struct membership_result {
-    uint64_t removed; /* The members that were removed, whose ids are no longer known. */
-    struct slice
-        is_member; /* For each id of the request, 1 if the batch has that job, or else 0. */
+    uint64_t removed;       /* The number of removed members, whose ids are lost. */
+    struct slice is_member; /* One byte per requested id: 1 for a member, or else 0. */
 };
 #define FIELDS_membership_result(F) F(u64, removed), F(slice16, is_member)
 
