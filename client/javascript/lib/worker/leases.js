@@ -30,7 +30,8 @@ export class Leases {
 
   /** Adds a job that arrived at the time `at`. If a heartbeat within the lease did not list the job, the lease began after it. */
   hold(/** @type {Lease} */ job, /** @type {number} */ sent, /** @type {number} */ at) {
-    [job.since, job.until] = [at, sent + job.leaseMs];
+    job.since = at;
+    job.until = sent + job.leaseMs;
     this.held.set(job.token, job);
     if (this.renewedAt < job.until || this.untracked.has(job.token)) renew(job, this.renewedAt);
   }

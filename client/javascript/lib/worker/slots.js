@@ -116,8 +116,12 @@ export class Slots {
     }
     const job = held.toAttempt();
     const task = this.does(claimed.worker, claimed.queue);
-    const failed = (/** @type {unknown} */ error) => ({outcome: ["fail", {reason: reasonOf(error)}], error});
-    /** @type {End} */ const end = await (task ? this._attempt(task, held, job).catch(failed) : {outcome: this._unknown(claimed)});
+    /** @type {End} */ let end;
+    try {
+      end = await (task ? this._attempt(task, held, job) : {outcome: this._unknown(claimed)});
+    } catch (error) {
+      end = {outcome: ["fail", {reason: reasonOf(error)}], error};
+    }
     Object.assign(end, held.judge(end));
     end.outcome = end.outcome || afterLoss(held);
     const completes = end.outcome?.[0] === "complete"; // "completed" is emitted only after the result is stored
@@ -167,7 +171,8 @@ export class Slots {
         clearTimeout(uncaughtTimer);
         const tookMs = now() - began;
         pool.claimer.prefetch.noteHandler(tookMs);
-        resolve({isInterrupted: held.isInterrupted, outcome: backoffMs ? delayed(outcome, backoff) : outcome, ...end, tookMs});
+        const {isInterrupted} = held;
+        resolve({outcome: backoffMs ? delayed(outcome, backoff) : outcome, ...end, tookMs, isInterrupted});
       };
       const fail = (held.fail = (/** @type {unknown} */ error, why = "lost") => {
         if (isOver) return pool.logLateError(held.id, error);
