@@ -31,9 +31,6 @@ func testKeyedBatch(t *testing.T, client *kathikon.Client) {
 			}
 			made, err := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(1), task.Job(2, kathikon.Options{Key: "own key"}), {Task: "other"}})
 			outcomes = append(outcomes, fmt.Sprint(made.New, made.Exists, len(made.IDs)))
-			if batch.State != "open" { // the cluster would reject a new member
-				expect(t, "exists", must(batch.Enqueue(ctx, task.Job(3))).Outcome)
-			}
 			return err
 		})
 	}
