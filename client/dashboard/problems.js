@@ -105,7 +105,8 @@ export const rules = {
 for (const name in rules) rules[name].severity = rules[name].severity || "warning";
 
 // Alerts that cannot be evaluated with the data of a single node.
-export const elsewhere = ["KathikonSeveralLeaders", "KathikonNoBackup", "KathikonNeverBackedUp", "KathikonBackupFailed", "KathikonRestartLoop"];
+export const elsewhere = ["KathikonSeveralLeaders", "KathikonNoBackup", "KathikonNeverBackedUp", "KathikonBackupFailed", "KathikonRestartLoop",
+  "KathikonUnknownTask"];
 
 // Evaluates all rules and returns the problems, most severe first. `facts` is {now_ms, cluster, queues, unknown, history, metrics, tasks}.
 // `past` is [{at_ms, metrics}] for the last 15 minutes, oldest first. `began` holds the start times by key, and is updated in

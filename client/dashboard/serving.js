@@ -27,7 +27,7 @@ export async function add_causes(queues, signal) {
 
 // Returns a cause for each queue with a job that waits for an unknown task.
 export async function load_unknown_tasks(signal) {
-  const {causes} = await get(["causes"], {unknown_tasks: true, limit: 1000}, signal).catch((error) => {
+  const {causes} = await get_cause(["causes"], {unknown_tasks: true, limit: 1000}, signal).catch((error) => {
     if (error.status !== 403) throw error;
     return {causes: []};
   });

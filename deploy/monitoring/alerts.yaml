@@ -322,6 +322,14 @@ groups:
           description: >-
             The queue has too few workers or none, or the job's group has reached a limit or waits for a retry. Check with kathikon top and
             kathikon groups. Paused queues are excluded.
+      - alert: KathikonUnknownTask
+        # The window bridges the moments in which a worker holds the job, or a new leader does not know the workers.
+        expr: max by (kathikon_cluster, queue, worker) (max_over_time(kathikon_queue_unknown_task[5m])) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of task {{ $labels.worker }} in queue {{ $labels.queue }} wait for a worker that has their handler"
+          description: "Deploy the task, or cancel its jobs if the name is mistyped or retired. See docs/guides/workers.md."
       - alert: KathikonQueueNearLimit
         expr: >-
           max by (kathikon_cluster, queue)

@@ -231,6 +231,15 @@ static void put_label(struct buffer *to, struct slice text)
     }
 }
 
+static void write_unknown_tasks(const struct metrics *m, enum metric metric, struct buffer *to)
+{
+    for (uint32_t i = 0; i < m->unknown_task_count; i++) {
+        put(to, "%s{queue=\"%s\",worker=\"", metric_name(metric), m->unknown_tasks[i].queue);
+        put_label(to, slice_text(m->unknown_tasks[i].task));
+        put(to, "\"} 1\n");
+    }
+}
+
 static void write_moves(const struct metrics *m, enum metric metric, struct buffer *to)
 {
     static const char *const names[HISTORY_COUNTS + 1] = {
@@ -329,6 +338,7 @@ static writer *const writers[METRIC_COUNT] = {
     [METRIC_QUEUE_GROUPS] = write_queues,
     [METRIC_QUEUE_EXPIRED_MESSAGES] = write_expired_messages,
     [METRIC_QUEUE_EMPTY_GROUPS] = write_queues,
+    [METRIC_QUEUE_UNKNOWN_TASK] = write_unknown_tasks,
     [METRIC_QUEUE_WAITING_MAX] = write_queues,
     [METRIC_QUEUE_DEAD_LETTER] = write_queues,
     [METRIC_QUEUE_MOVES] = write_moves,

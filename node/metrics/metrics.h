@@ -132,6 +132,9 @@
     X(QUEUE_DUE, "queue_due_jobs", "gauge",                                                        \
       "Available jobs, plus retryable jobs whose backoff has ended.")                              \
     X(QUEUE_PAUSED, "queue_paused", "gauge", "1 while the queue is paused.")                       \
+    X(QUEUE_UNKNOWN_TASK, "queue_unknown_task", "gauge",                                           \
+      "1 for one task of the queue whose jobs wait for a handler. Only the leader knows all such " \
+      "tasks.")                                                                                    \
     X(QUEUE_WAITING_MAX, "queue_waiting_max", "gauge",                                             \
       "The queue's limit on waiting jobs, if it has one.")                                         \
     X(QUEUE_DEAD_LETTER, "queue_dead_letter_after", "gauge",                                       \
@@ -243,6 +246,12 @@ struct metric_queue {
     struct metric_groups groups;
 };
 
+struct metric_unknown_task {
+    char queue[KTH_QUEUE_NAME_MAX + 1];
+    char task[KTH_WORKER_NAME_MAX + 1];
+};
+#define METRICS_UNKNOWN_TASKS_MAX 48u
+
 struct metric_user {
     const char *name;
     uint32_t connections;
@@ -280,6 +289,8 @@ struct metrics {
     struct metric_moves queue_moves[METRICS_MOVES_MAX];
     uint32_t worker_moves_count;
     struct metric_moves worker_moves[METRICS_MOVES_MAX];
+    uint32_t unknown_task_count;
+    struct metric_unknown_task unknown_tasks[METRICS_UNKNOWN_TASKS_MAX];
     uint32_t task_count;
     uint32_t queue_count;
     const struct metric_task *tasks[METRICS_TASKS_MAX + 1];

@@ -4,6 +4,7 @@
 #include "raft_fsm/command/command.h"
 
 #define QUEUES_DEFAULT 100u
+#define CAUSE_PAGES    10u /* Unknown tasks are searched in this many pages of queues. */
 #define SEPARATORS     ", \t"
 
 struct collector {
@@ -71,6 +72,35 @@ static void add_prefix(struct collector *c, struct slice prefix, uint32_t limit)
     }
 }
 
+static void add_unknown_task(struct metrics *m, const struct cause_row *row)
+{
+    if (row->cause == CAUSE_NONE || m->unknown_task_count == METRICS_UNKNOWN_TASKS_MAX) return;
+    struct metric_unknown_task *added = &m->unknown_tasks[m->unknown_task_count++];
+    *added = (struct metric_unknown_task){.queue = ""};
+    memcpy(added->queue, row->queue.data, row->queue.size);
+    memcpy(added->task, row->name.data, row->name.size);
+}
+
+static void add_unknown_tasks(struct collector *c)
+{
+    struct query_causes query = {.limit = KTH_PAGE_MAX};
+    for (uint32_t page = 0; page < CAUSE_PAGES && (page == 0 || query.cursor.size > 0); page++) {
+        struct result_header header;
+        struct reader body;
+        struct cause_row row;
+        command_encode_unknown_tasks(&c->query, &query);
+        buffer_clear(&c->page);
+        replica_query_causes(c->service->replica, buffer_slice(&c->query), NULL, &c->page);
+        buffer_clear(&c->query);
+        if (c->page.failed || result_decode(buffer_slice(&c->page), &header) != KTH_OK) return;
+        reader_init(&body, header.body);
+        for (uint16_t left = read_u16(&body); left > 0 && cause_row_next(&body, &row); left--) {
+            add_unknown_task(c->metrics, &row);
+        }
+        query.cursor = read_slice16(&body);
+    }
+}
+
 void queue_metrics_collect(const struct node_service *service, const char *patterns,
                            struct metrics *metrics)
 {
@@ -91,6 +121,7 @@ void queue_metrics_collect(const struct node_service *service, const char *patte
         }
         at += size + strspn(at + size, SEPARATORS);
     }
+    add_unknown_tasks(&c);
     buffer_release(&c.page);
     buffer_release(&c.answer);
     buffer_release(&c.query);

@@ -76,6 +76,38 @@ void apply_session_wish(struct fsm *fsm, const struct command *command, struct b
     result_end(out, begin);
 }
 
+/* Stores the list of @names unless it exists. Returns the status, and sets *@why_out on failure. */
+static enum kth_status store_task_list(struct fsm *fsm, struct slice names, const char **why_out)
+{
+    uint32_t list = task_list_find(&fsm->task_lists, task_list_id(names));
+    if (list != SLOT_NONE) {
+        if (slice_equal(task_list_names(&fsm->task_lists, list), names)) return KTH_OK;
+        *why_out = "a different list of tasks has the same hash";
+        return KTH_ERR_CONFLICT;
+    }
+    /* A full cluster needs its workers most. */
+    *why_out = state_size_error(fsm, task_list_cost(names), HEADROOM_JOBS);
+    if (*why_out != NULL) return KTH_ERR_MEMORY;
+    (void)transition_task_list_add(fsm, names);
+    return KTH_OK;
+}
+
+void apply_session_tasks(struct fsm *fsm, const struct command *command, struct buffer *out)
+{
+    const struct slice names = command->session_tasks.names;
+    uint32_t slot = session_table_find(&fsm->sessions, &command->session_tasks.session);
+    if (slot == SLOT_NONE) {
+        result_encode_status(out, command->type, KTH_ERR_SESSION, "the session is not open");
+        return;
+    }
+    const char *why = NULL;
+    enum kth_status status = names.size == 0 ? KTH_OK : store_task_list(fsm, names, &why);
+    transition_session_touch(fsm, slot);
+    transition_session_set_tasks(fsm, slot,
+                                 names.size > 0 && status == KTH_OK ? task_list_id(names) : 0);
+    result_encode_status(out, command->type, status, why);
+}
+
 void apply_heartbeat(struct fsm *fsm, const struct command *command, struct buffer *out)
 {
     uint32_t session = session_table_find(&fsm->sessions, &command->heartbeat.session);

@@ -38,6 +38,9 @@
 #define KTH_SESSION_TTL_MS_DEFAULT (60u * 1000)
 #define KTH_SESSION_NAME_MAX       64u /* Bytes in a session name or host name. */
 #define KTH_SESSIONS_MAX           65536u
+/* The most tasks that a session can declare, and the size of their names, plus one byte for each. */
+#define KTH_SESSION_TASKS_MAX       10000u
+#define KTH_SESSION_TASKS_BYTES_MAX (1024u * 1024)
 /* The most jobs that one session can hold. This limits the work of one heartbeat. */
 #define KTH_SESSION_LEASES_MAX 4096u
 #define KTH_CLAIM_WINDOW       64u /* Recent claim numbers remembered per session. */

@@ -12,6 +12,9 @@ const char *check_tombstones(const struct fsm *fsm, uint64_t *hash_sum, uint64_t
 const char *check_users(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes);
 const char *check_events(const struct fsm *fsm, uint64_t *hash_sum);
 
+/* Checks the task lists and the backlogs. */
+const char *check_tasks(const struct fsm *fsm, uint64_t *state_bytes);
+
 /* Verifies each queue's count of retained events, and checks the records of expired queues. */
 const char *check_expired_queues(const struct fsm *fsm, uint64_t *hash_sum, uint64_t *state_bytes);
 

@@ -6,6 +6,7 @@
 #define LONG_STEPS        16384u /* The cost of scanning thousands of jobs, or of a full tick. */
 #define IMPORT_ITEM_BYTES 256u   /* The typical size of a small job in an import. */
 #define ACTION_BYTES      25u    /* The size of the smallest command in a list of actions. */
+#define TASK_BYTES        32u    /* The typical size of a task name. */
 
 uint32_t command_steps(struct slice command)
 {
@@ -21,6 +22,7 @@ uint32_t command_steps(struct slice command)
                MOVE_STEPS;
     case COMMAND_IMPORT: return (uint32_t)(command.size / IMPORT_ITEM_BYTES + 1) * MOVE_STEPS;
     case COMMAND_ACTIONS: return (uint32_t)(command.size / ACTION_BYTES) * MOVE_STEPS;
+    case COMMAND_SESSION_TASKS: return MOVE_STEPS + (uint32_t)(command.size / TASK_BYTES);
     case COMMAND_TICK: return LONG_STEPS;
     default: return command_info(type)->kind == COMMAND_KIND_LONG ? LONG_STEPS : MOVE_STEPS;
     }

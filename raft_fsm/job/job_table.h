@@ -12,7 +12,7 @@
 
 struct job_side {
     struct slot_link in_state; /* Link in the list for the job's queue and state. */
-    /* Link in the session's job list while executing, in the group's job list while claimable, in the dead-letter list while
+    /* Link in the session's job list while executing, in the group's job list or the task's backlog while claimable, in the dead-letter list while
      * discarded, in a list of payload_usage.h while completed, or in the queue's delayed messages while scheduled. */
     struct slot_link in_session;
     union {                       /* SLOT_NONE if none applies. */

@@ -46,7 +46,7 @@ uint32_t session_table_add(struct session_table *table, const struct session *se
 
     chunks_ensure(&table->side, slot);
     struct session_side *side = session_side_at(table, slot);
-    *side = (struct session_side){.job_count = 0};
+    *side = (struct session_side){.task_list = SLOT_NONE};
     slot_list_init(&side->jobs);
     hash_index_insert(&table->by_id, key_hash_id(&session->id), slot);
     slot_list_append(&table->by_number, session_number_links(table), slot);

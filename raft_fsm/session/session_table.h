@@ -40,6 +40,7 @@ struct session {
     uint8_t expired;
     uint8_t later[5];
     uint64_t process; /* Since feature level 6: the random id of the worker process, or 0. */
+    uint64_t tasks;   /* Since feature level 10: the id of its task list, or 0 for all tasks. */
 };
 
 _Static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
@@ -54,6 +55,7 @@ struct session_side {
     uint32_t timer_place;
     struct slot_link by_number;
     uint32_t idle_place; /* The position in session_table.idle_pooled. */
+    uint32_t task_list;  /* The slot of its task list, or SLOT_NONE. */
     uint16_t suspects[SUSPECT_SETS];
     bool is_pooled; /* The result of session_is_pooled(). */
 };

@@ -72,6 +72,8 @@ struct fsm *fsm_state_new(const struct fsm_options *options)
     job_table_init(&fsm->jobs, &fsm->cow);
     queue_table_init(&fsm->queues, &fsm->cow);
     session_table_init(&fsm->sessions, &fsm->cow);
+    task_list_table_init(&fsm->task_lists, &fsm->cow);
+    backlog_table_init(&fsm->backlogs);
     schedule_table_init(&fsm->schedules, &fsm->cow);
     batch_table_init(&fsm->batches, &fsm->cow);
     dependency_table_init(&fsm->dependencies);
@@ -142,6 +144,8 @@ void fsm_state_free(struct fsm *fsm)
     batch_table_release(&fsm->batches, &fsm->cow);
     schedule_table_release(&fsm->schedules, &fsm->cow);
     session_table_release(&fsm->sessions);
+    task_list_table_release(&fsm->task_lists, &fsm->cow);
+    backlog_table_release(&fsm->backlogs);
     queue_table_release(&fsm->queues, &fsm->cow);
     job_table_release(&fsm->jobs, &fsm->cow);
     cow_release(&fsm->cow);

@@ -9,6 +9,25 @@ bool session_is_pooled(const struct session *session)
                        slice_text(SESSION_POOLED_NAME));
 }
 
+uint32_t transition_task_list_add(struct fsm *fsm, struct slice names)
+{
+    fsm_count(fsm, USAGE_OTHER, task_list_cost(names));
+    return task_list_add(&fsm->task_lists, &fsm->cow, names);
+}
+
+/* Makes the session at @slot refer to the list with @id, and removes a list that becomes unused. */
+static void refer_to_list(struct fsm *fsm, uint32_t slot, uint64_t id)
+{
+    struct task_list_table *lists = &fsm->task_lists;
+    struct session_side *side = session_side_at(&fsm->sessions, slot);
+    uint32_t old = side->task_list;
+    side->task_list = task_list_find(lists, id);
+    if (side->task_list != SLOT_NONE) task_list_side_at(lists, side->task_list)->sessions++;
+    if (old == SLOT_NONE || --task_list_side_at(lists, old)->sessions > 0) return;
+    fsm_uncount(fsm, USAGE_OTHER, task_list_cost(task_list_names(lists, old)));
+    task_list_remove(lists, &fsm->cow, old);
+}
+
 uint32_t transition_session_add(struct fsm *fsm, const struct session *session)
 {
     uint32_t slot = session_table_add(&fsm->sessions, session);
@@ -18,6 +37,7 @@ uint32_t transition_session_add(struct fsm *fsm, const struct session *session)
         session_side_at(&fsm->sessions, slot)->is_pooled = true;
         session_table_set_idle(&fsm->sessions, slot);
     }
+    refer_to_list(fsm, slot, session->tasks);
     fsm->hash_sum += session_hash(session);
     fsm_count(fsm, USAGE_OTHER, SESSION_COST);
     return slot;
@@ -86,8 +106,17 @@ void transition_session_adopt_process(struct fsm *fsm, uint32_t slot, uint64_t p
     fsm->hash_sum += session_hash(session);
 }
 
+void transition_session_set_tasks(struct fsm *fsm, uint32_t slot, uint64_t id)
+{
+    struct session *session = session_change_begin(fsm, slot);
+    session->tasks = id;
+    fsm->hash_sum += session_hash(session);
+    refer_to_list(fsm, slot, id);
+}
+
 void transition_session_remove(struct fsm *fsm, uint32_t slot)
 {
+    refer_to_list(fsm, slot, 0);
     fsm->hash_sum -= session_hash(session_at(&fsm->sessions, slot));
     fsm_uncount(fsm, USAGE_OTHER, SESSION_COST);
     timer_heap_remove(&fsm->lifetimes, slot);

@@ -27,6 +27,12 @@ void transition_session_set_control(struct fsm *fsm, uint32_t slot, bool renewed
  * opened below feature level 6 gets its id in this way. */
 void transition_session_adopt_process(struct fsm *fsm, uint32_t slot, uint64_t process);
 
+/* Adds a task list with a new id, and returns its slot. A session must refer to the list next. */
+uint32_t transition_task_list_add(struct fsm *fsm, struct slice names);
+
+/* Gives the session the stored task list with @id, or no list if @id is 0. */
+void transition_session_set_tasks(struct fsm *fsm, uint32_t slot, uint64_t id);
+
 /* Removes the session, which must hold no jobs. */
 void transition_session_remove(struct fsm *fsm, uint32_t slot);
 

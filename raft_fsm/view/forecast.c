@@ -2,9 +2,11 @@
  *
  * A forecast sees only the applied state, and not the commands that are still in flight. It may
  * therefore be wrong, and nothing that is replicated depends on it. */
+#include "raft_fsm/base/containers/key_hash.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/queue_limits.h"
+#include "raft_fsm/state/task/backlogs.h"
 #include "raft_fsm/state/transition_batch.h"
 #include "raft_fsm/state/transition_dependency.h"
 
@@ -12,7 +14,7 @@
 
 struct forecast {
     const struct fsm *fsm;
-    bool (*on_job)(void *context, struct slice queue);
+    bool (*on_job)(void *context, struct slice queue, struct slice task);
     void *context;
     bool is_stopped;
     uint32_t dependents_left; /* One command unblocks only so many dependents. */
@@ -21,9 +23,10 @@ struct forecast {
 /* What becomes of a job when its lease ends. */
 enum outcome { OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_DELAYED, OUTCOME_CLAIMABLE };
 
-static void report(struct forecast *forecast, struct slice queue)
+static void report(struct forecast *forecast, struct slice queue, struct slice task)
 {
-    if (!forecast->is_stopped) forecast->is_stopped = !forecast->on_job(forecast->context, queue);
+    if (forecast->is_stopped) return;
+    forecast->is_stopped = !forecast->on_job(forecast->context, queue, task);
 }
 
 /* Returns the number of claimable jobs in the group @key of @queue. */
@@ -50,7 +53,9 @@ static void report_new_jobs(struct forecast *forecast, struct command_enqueue jo
     struct job_spec spec;
     enum kth_status status;
     while (!forecast->is_stopped && enqueue_next(&jobs, &spec, NULL, &status, NULL)) {
-        if (status == KTH_OK && starts_at_once(forecast->fsm, &spec)) report(forecast, spec.queue);
+        if (status == KTH_OK && starts_at_once(forecast->fsm, &spec)) {
+            report(forecast, spec.queue, spec.worker);
+        }
     }
 }
 
@@ -75,7 +80,7 @@ static void report_dependents(struct forecast *forecast, uint32_t slot)
             const struct job *job = job_at(&fsm->jobs, dependency_edge_at(graph, edge)->dependent);
             bool is_last = (job->waits_for & (job->waits_for - 1)) == 0;
             if (is_last && opens_after_job(fsm, job->queue)) {
-                report(forecast, queue_name(&fsm->queues, job->queue));
+                report(forecast, queue_name(&fsm->queues, job->queue), job_worker(job));
             }
             edge = slot_list_next(dependency_edge_links(graph), edge);
         }
@@ -92,16 +97,19 @@ static void report_callback(struct forecast *forecast, const struct job *job)
     const struct batch *batch = batch_at(&fsm->batches, slot);
     if (batch->state != BATCH_CLOSED || batch_pending(batch) != 1 || !batch_reserves(batch)) return;
     schedule_job_decode(batch_job(batch), &spec);
-    if (starts_at_once(fsm, &spec)) report(forecast, spec.queue);
+    if (starts_at_once(fsm, &spec)) report(forecast, spec.queue, spec.worker);
 }
 
-/* Returns true if another job waits for the slot that @job has in its queue or in its group. */
-static bool frees_slot(const struct fsm *fsm, const struct job *job, bool finishes)
+/* Returns true if another job waits for the slot that @job has in its queue. */
+static bool frees_queue_slot(const struct fsm *fsm, const struct job *job)
 {
-    if (queue_at(&fsm->queues, job->queue)->settings.executing_max != 0 &&
-        queue_side_has_next(queue_side_at(&fsm->queues, job->queue))) {
-        return true;
-    }
+    return queue_at(&fsm->queues, job->queue)->settings.executing_max != 0 &&
+           queue_side_has_next(queue_side_at(&fsm->queues, job->queue));
+}
+
+/* Returns true if another job waits for the slot that @job has in its group. */
+static bool frees_group_slot(const struct fsm *fsm, const struct job *job, bool finishes)
+{
     if ((job->flags & JOB_FLAG_GROUP) == 0) return false;
     const struct job_group rules = group_rules_of(job);
     return (rules.ordered ? finishes : rules.limit != 0) &&
@@ -118,9 +126,12 @@ static void report_lease_end(struct forecast *forecast, const struct kth_id *id,
     if (job->state != KTH_JOB_EXECUTING || job->token != token) return;
     /* Every failure counts as final here. If the job is retried, that costs one empty claim. */
     bool finishes = outcome == OUTCOME_COMPLETED || outcome == OUTCOME_FAILED;
-    if ((outcome == OUTCOME_CLAIMABLE || frees_slot(fsm, job, finishes)) &&
+    bool is_next = frees_queue_slot(fsm, job);
+    if ((is_next || outcome == OUTCOME_CLAIMABLE || frees_group_slot(fsm, job, finishes)) &&
         opens_after_job(fsm, job->queue)) {
-        report(forecast, queue_name(&fsm->queues, job->queue));
+        /* The jobs of a group tend to have the same task. */
+        report(forecast, queue_name(&fsm->queues, job->queue),
+               is_next ? slice_of(NULL, 0) : job_worker(job));
     }
     if (outcome == OUTCOME_COMPLETED) report_dependents(forecast, slot);
     if (finishes) report_callback(forecast, job);
@@ -136,7 +147,8 @@ static void report_completions(struct forecast *forecast, struct command_complet
 }
 
 void fsm_forecast(const struct fsm *fsm, const struct command *command,
-                  bool (*on_job)(void *context, struct slice queue), void *context)
+                  bool (*on_job)(void *context, struct slice queue, struct slice task),
+                  void *context)
 {
     struct forecast forecast = {.fsm = fsm,
                                 .on_job = on_job,
@@ -186,14 +198,47 @@ static uint32_t count_grouped(const struct fsm *fsm, const struct queue_side *si
     return jobs;
 }
 
-uint32_t fsm_claimable_estimate(const struct fsm *fsm, struct slice queue)
+uint64_t fsm_session_tasks(const struct fsm *fsm, const struct kth_id *session)
+{
+    if (fsm->task_lists.records.used == 0) return 0;
+    uint32_t slot = session_table_find(&fsm->sessions, session);
+    return slot == SLOT_NONE ? 0 : session_at(&fsm->sessions, slot)->tasks;
+}
+
+enum fsm_fit fsm_task_fit(const struct fsm *fsm, struct slice task, uint64_t tasks)
+{
+    uint32_t list = task_list_find(&fsm->task_lists, tasks);
+    if (list == SLOT_NONE) return FSM_FIT_POSSIBLE;
+    return task_list_has(&fsm->task_lists, list, task, key_hash_text(task)) ? FSM_FIT_DECLARED
+                                                                            : FSM_FIT_UNKNOWN;
+}
+
+enum fsm_fit fsm_next_fit(const struct fsm *fsm, struct slice queue, uint64_t tasks)
+{
+    uint32_t slot = queue_table_find(&fsm->queues, queue);
+    if (slot == SLOT_NONE) return FSM_FIT_NO_JOB;
+    uint32_t next = backlogs_next_job(fsm, slot, task_list_find(&fsm->task_lists, tasks));
+    if (next == SLOT_NONE) return FSM_FIT_NO_JOB;
+    if (next != group_turns_next_job(fsm, slot)) {
+        bool is_grouped = (job_at(&fsm->jobs, next)->flags & JOB_FLAG_GROUP) != 0;
+        if (!is_grouped) return FSM_FIT_POSSIBLE;
+    }
+    return fsm_task_fit(fsm, job_worker(job_at(&fsm->jobs, next)), tasks);
+}
+
+uint32_t fsm_claimable_estimate(const struct fsm *fsm, struct slice queue, uint64_t tasks)
 {
     uint32_t slot = queue_table_find(&fsm->queues, queue);
     if (slot == SLOT_NONE || !queue_limits_is_open(fsm, slot)) return 0;
     const struct queue *record = queue_at(&fsm->queues, slot);
     const struct queue_side *side = queue_side_at(&fsm->queues, slot);
     uint32_t jobs = side->counts[KTH_JOB_AVAILABLE];
-    if (side->groups.waiting > 0 || jobs < ESTIMATE_STEPS_MAX) {
+    uint32_t list = task_list_find(&fsm->task_lists, tasks);
+    if (list != SLOT_NONE) {
+        uint32_t first = backlogs_first(fsm, slot, list);
+        jobs = first == SLOT_NONE ? 0 : backlog_at(&fsm->backlogs, first)->job_count;
+        jobs += count_grouped(fsm, side);
+    } else if (side->groups.waiting > 0 || jobs < ESTIMATE_STEPS_MAX) {
         jobs = count_ungrouped(fsm, side) + count_grouped(fsm, side);
     }
     uint32_t starts = rate_left(&record->rate, &record->settings, fsm->core.lease_ms);

@@ -1317,7 +1317,7 @@ paths:
       summary: Explain why the oldest due job of each queue waits
       parameters:
         - {name: unknown_tasks, in: query, schema: {type: boolean},
-          description: 'Reports instead whether a recently delayed job has the cause `unknown_task`. The read is always stale'}
+          description: 'Reports instead one job of the queue with the cause `unknown_task`, if there is one'}
         - {name: queue, in: query, description: Only this queue, example: mail, schema: {type: string}}
         - {$ref: '#/components/parameters/Limit'}
         - {$ref: '#/components/parameters/Cursor'}
@@ -1445,6 +1445,12 @@ paths:
                 host: {type: string}
                 pid: {type: integer, format: int64, minimum: 0, maximum: 4294967295}
                 ttl_ms: {type: integer, minimum: 2000, maximum: 86400000, description: 'Default: 60000'}
+                tasks:
+                  type: array
+                  items: {type: string}
+                  description: >-
+                    Replaces the session's tasks. Its claims then skip the ungrouped jobs of other tasks. The session takes all tasks
+                    if the list is empty, or has more than 10,000 names or 1 MiB
             example: {name: mailer, host: web3, pid: 4711}
       responses:
         '200':
@@ -1458,6 +1464,11 @@ paths:
                 properties:
                   number: {type: integer, format: int64, description: 'The session number, which identifies the session in job histories'}
                   wish: {$ref: '#/components/schemas/Wish'}
+                  tasks:
+                    type: integer
+                    description: >-
+                      The number of declared tasks, if the request has `tasks`. Missing if the cluster cannot store them yet, because it
+                      is full or below feature level 10. The session then takes all tasks, so repeat the request later
               example: {number: 4, wish: null}
         default: {$ref: '#/components/responses/Problem'}
     delete:

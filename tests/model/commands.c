@@ -145,6 +145,12 @@ static void pack_args(struct commands *commands, struct job_spec *spec)
     spec->args = slice_of(at, block.size);
 }
 
+static struct slice some_task(struct commands *commands)
+{
+    static const char *const tasks[] = {"a", "b", "c", "d", "e", "f", "g", "work"};
+    return slice_text(tasks[percent(commands, 30) ? 7 : below(commands, 8)]);
+}
+
 static void some_spec(struct commands *commands, struct job_spec *spec)
 {
     *spec = (struct job_spec){
@@ -156,6 +162,7 @@ static void some_spec(struct commands *commands, struct job_spec *spec)
         .max_attempts = (uint16_t)(percent(commands, 80) ? below(commands, 5) : 50),
         .lease_ms = some_lease_ms(commands),
     };
+    if (commands->mixes_tasks && spec->worker.size > 0) spec->worker = some_task(commands);
     if (percent(commands, 20)) {
         spec->schedule_at_ms = commands->wall_ms - 1 + below(commands, 3);
     } else if (percent(commands, 20)) {
@@ -736,6 +743,25 @@ static uint64_t move_clock(struct commands *commands, uint64_t now, uint64_t due
     return now + below(commands, 400);
 }
 
+/* Declares tasks, or requeues the oldest executing job for lack of a handler. */
+static void put_tasks(struct commands *commands, const struct model *model, struct buffer *to)
+{
+    static const char *const lists[] = {"",       "\1a",          "\1g",          "\4work",
+                                        "\1b\1c", "\1a\1d\4work", "\1b\1e\1f\1z", "\1b\1a"};
+    bool requeues = percent(commands, 50);
+    for (unsigned i = 0; requeues && i < model->job_count; i++) {
+        const struct kth_job *job = &model->jobs[i]->view;
+        if (job->state != KTH_JOB_EXECUTING) continue;
+        command_encode_snooze(to, &(struct command_snooze){.id = job->id,
+                                                           .token = job->token,
+                                                           .delay_ms = UNKNOWN_TASK_SNOOZE_MS});
+        return;
+    }
+    struct command_session_tasks tasks = {.session = some_session(commands)};
+    tasks.names = slice_text(lists[below(commands, sizeof lists / sizeof *lists)]);
+    command_encode_session_tasks(to, &tasks);
+}
+
 void commands_entry(struct commands *commands, const struct model *model, struct buffer *entry)
 {
     struct entry_header header = {.count = (uint32_t)below(commands, 7)};
@@ -752,6 +778,8 @@ void commands_entry(struct commands *commands, const struct model *model, struct
     for (uint32_t i = 0; i < header.count; i++) {
         if (model->level < commands->level) {
             command_encode_level(entry, &(struct command_level){.level = commands->level});
+        } else if (commands->mixes_tasks && percent(commands, 8)) {
+            put_tasks(commands, model, entry);
         } else if (commands->crashes_often && percent(commands, 50)) {
             put_crash(commands, model, entry);
         } else if (commands->contests_keys && percent(commands, 50)) {

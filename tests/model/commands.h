@@ -18,6 +18,7 @@ struct commands {
     unsigned grouped_percent; /* The share of new jobs that have a group. */
     bool crashes_often;       /* Half of the commands are claims and crashes. */
     bool redrives_often;      /* Holders of ordered groups are soon redriven. */
+    bool mixes_tasks;         /* Jobs have several tasks, which sessions declare or lack. */
     bool contests_keys; /* Half of the commands concern a few unique keys and their holders. */
     struct buffer last; /* a command that may be sent once more */
 };

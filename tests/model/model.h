@@ -105,6 +105,7 @@ struct model_session {
     uint64_t *given;      /* every claim number that gave jobs */
     unsigned given_count;
     uint64_t process;
+    struct slice tasks; /* The declared names, or empty for all tasks. */
 };
 
 struct model_queue {
@@ -242,6 +243,16 @@ bool model_is_open(const struct model *model, struct slice queue);
 
 /* The job of @queue that is claimed next, open or not; NULL: none. */
 struct model_job *model_claim_next(const struct model *model, struct slice queue);
+
+/* The same for @session, which may be NULL for a session that takes all tasks. */
+struct model_job *model_claim_next_for(const struct model *model, struct slice queue,
+                                       const struct model_session *session);
+
+/* Returns true if @session has declared @task. */
+bool model_declares(const struct model_session *session, struct slice task);
+
+/* Returns true if a claim of @session would skip @job. @session may be NULL. */
+bool model_skips(const struct model_session *session, const struct model_job *job);
 
 /* The jobs of a queue and state in the order of that state; returns how many, at most @count_max. */
 unsigned model_list(const struct model *model, struct slice queue, uint8_t state,

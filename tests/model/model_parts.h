@@ -387,4 +387,7 @@ void model_postpone(struct model *model, struct model_job *job);
 
 bool model_is_pooled(const struct model_session *session);
 
+/* Returns the delay of the executing @job, whose worker asks for a snooze of @delay_ms. */
+uint64_t model_snooze_ms(const struct model *model, const struct model_job *job, uint64_t delay_ms);
+
 #endif

@@ -70,10 +70,17 @@ static bool is_before(const struct model_job *a, const struct model_job *b)
 
 struct model_job *model_claim_next(const struct model *model, struct slice queue)
 {
+    return model_claim_next_for(model, queue, NULL);
+}
+
+struct model_job *model_claim_next_for(const struct model *model, struct slice queue,
+                                       const struct model_session *session)
+{
     struct model_job *first = NULL;
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
         if (!model_claimable(job) || !slice_equal(model_slice(job->view.queue), queue)) continue;
+        if (model_skips(session, job)) continue;
         if (!model_is_grouped(job) && (first == NULL || is_before(job, first))) first = job;
     }
     return model_group_pick(model, queue, first);

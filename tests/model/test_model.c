@@ -157,6 +157,7 @@ static void agree(const struct options *options)
     assert_non_null(run.log);
     commands_init(&run.commands, options->seed);
     run.commands.crashes_often = options->seed % 10 == 4;
+    run.commands.mixes_tasks = options->seed % 3 != 1;
     run.commands.redrives_often = options->seed % 10 >= 8;
     run.commands.contests_keys = options->seed % 10 == 5 || options->seed % 10 == 6;
     buffer_init(&results, 64u << 20);

@@ -199,6 +199,7 @@ void check_result(struct world *world, const struct words *line, struct slice re
     case COMMAND_TICK: check_number(line, read_u32(&body)); break;
     case COMMAND_STATE_MAX:
     case COMMAND_LOST_MEMBER:
+    case COMMAND_SESSION_TASKS:
     case COMMAND_CLOCK_LEAD:
     case COMMAND_QUEUE_SET:
     case COMMAND_QUEUE_ATTRIBUTES:

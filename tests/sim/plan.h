@@ -52,6 +52,7 @@ enum sim_fault {
 
 struct plan {
     uint64_t seed;
+    bool declares_tasks; /* Workers take turns at different task lists. */
     uint32_t node_count;
     bool allowed[SIM_FAULT_COUNT];
     uint32_t weights[SIM_FAULT_COUNT]; /* how often, of those that are allowed */

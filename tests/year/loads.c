@@ -449,6 +449,15 @@ static void start_worker_crash(struct run *run, struct item item)
     assert_int_equal(fx_claim(run->fx, item.id, 1, 1, &claimed), KTH_OK);
     command_encode_session_wish(fx_next(run->fx), &stop);
     apply(run);
+    if (!feature_at(fsm_level(run->fx->fsm), FEATURE_TASK_LISTS)) return;
+    /* Each worker has its own list, which must not outlive the session. */
+    struct buffer names;
+    buffer_init(&names, KTH_SESSION_TASKS_BYTES_MAX);
+    task_names_put(&names, name_of(item));
+    command_encode_session_tasks(
+        fx_next(run->fx), &(struct command_session_tasks){stop.session, buffer_slice(&names)});
+    buffer_release(&names);
+    apply(run);
 }
 const struct load load_worker_crash = {.start = start_worker_crash};
 

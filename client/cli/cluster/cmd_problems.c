@@ -110,6 +110,7 @@ struct backlog {
     char queue[KTH_QUEUE_NAME_MAX + 1];
     uint64_t available;
     uint64_t since_ms;
+    uint8_t cause; /* Once it has been reported. */
 };
 
 struct backlogs {
@@ -152,7 +153,7 @@ static enum kth_status backlogs_fetch(struct kth_client *client, struct backlogs
     return KTH_OK;
 }
 
-/* Reports the cause in @row. @backlog is NULL if the jobs are not due. */
+/* Reports the cause in @row. @backlog is NULL for an unknown task. */
 static void cause_report(const struct cause_row *row, const struct backlog *backlog)
 {
     char cause[CAUSE_TEXT_SIZE];
@@ -177,8 +178,19 @@ static void cause_report(const struct cause_row *row, const struct backlog *back
     output_object_end();
 }
 
-/* Reports why @backlog waits. If @backlog is NULL, reports the queues with unknown tasks instead. */
-static enum kth_status causes_report(struct kth_client *client, const struct backlog *backlog)
+static bool has_named_task(const struct backlogs *backlogs, struct slice queue)
+{
+    for (size_t i = 0; i < backlogs->count && i < SHOWN_MAX; i++) {
+        const struct backlog *shown = &backlogs->oldest[i];
+        if (slice_equal(slice_text(shown->queue), queue)) return shown->cause == CAUSE_UNKNOWN_TASK;
+    }
+    return false;
+}
+
+/* Reports why @backlog waits. If @backlog is NULL, reports the unknown tasks that the causes of
+ * @backlogs have not named. */
+static enum kth_status causes_report(struct kth_client *client, const struct backlogs *backlogs,
+                                     struct backlog *backlog)
 {
     struct query_causes query = {.limit = KTH_PAGE_MAX,
                                  .queue = slice_text(backlog == NULL ? "" : backlog->queue)};
@@ -196,7 +208,8 @@ static enum kth_status causes_report(struct kth_client *client, const struct bac
         if (status != KTH_OK) break;
         reader_init(&page, call.body);
         for (uint16_t left = read_u16(&page); left > 0 && cause_row_next(&page, &row); left--) {
-            cause_report(&row, backlog);
+            if (!has_named_task(backlogs, row.queue)) cause_report(&row, backlog);
+            if (backlog != NULL) backlog->cause = row.cause;
         }
         query.cursor = read_slice16(&page);
         if (!reader_done(&page)) status = client_fail_format(client, "a list request");
@@ -219,10 +232,10 @@ static enum kth_status queues_report(const struct cli *cli)
         section_end(counts_text(backlogs.counts, text), NULL);
     }
     section_begin(cli, "queues", "\nWaiting queues");
-    status = causes_report(cli->client, NULL);
     for (size_t i = 0; i < backlogs.count && i < SHOWN_MAX && status == KTH_OK; i++) {
-        status = causes_report(cli->client, &backlogs.oldest[i]);
+        status = causes_report(cli->client, &backlogs, &backlogs.oldest[i]);
     }
+    if (status == KTH_OK) status = causes_report(cli->client, &backlogs, NULL);
     (void)snprintf(text, sizeof text, "Jobs wait in %zu queues. See kathikon queues.",
                    backlogs.count);
     section_end(status == KTH_OK ? "none" : NULL, backlogs.count > SHOWN_MAX ? text : NULL);

@@ -16,8 +16,6 @@
 #include "rpc/client/os.h"
 #include "rpc/client/values/variable.h"
 
-#define DEPLOY_WAIT_MS      600000u
-#define DEPLOY_WAIT_MS_MAX  86400000u
 #define CONCURRENCY_DEFAULT 4u
 #define GRACE_MS_DEFAULT    25000u
 /* Timeout of one request. Claims, outcome reports and releases are retried after a timeout. */
@@ -118,13 +116,9 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
     }
     kth_client_options_init(&plain);
     const char *fault = fault_of(options);
-    uint32_t deploy_wait_ms = DEPLOY_WAIT_MS;
     if (fault == NULL) {
         fault = read_variable_ms("KATHIKON_SESSION_TTL_MS", KTH_SESSION_TTL_MS_MIN,
                                  KTH_SESSION_TTL_MS_MAX, &plain.session_ttl_ms);
-    }
-    if (fault == NULL) {
-        fault = read_variable_ms("KATHIKON_DEPLOY_WAIT_MS", 0, DEPLOY_WAIT_MS_MAX, &deploy_wait_ms);
     }
     if (fault != NULL) {
         *error_out = fault;
@@ -136,7 +130,6 @@ enum kth_status kth_worker_open(const struct kth_worker_options *options,
         return KTH_ERR_NOMEM;
     }
     keep_options(worker, options);
-    worker->deploy_wait_ms = deploy_wait_ms;
     plain.nodes = options->nodes;
     plain.name = options->name;
     plain.timeout_ms = CALL_MS;

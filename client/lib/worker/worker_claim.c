@@ -260,6 +260,7 @@ static enum kth_status claim_with_session(struct kth_worker *worker)
     }
     enum kth_status status =
         client_session_open(client, session, client_deadline_ms(client, WORKER_WAIT_MS));
+    if (status == KTH_OK) status = worker_declare(worker, &session->id);
     if (status == KTH_OK) status = run_round(worker);
     if (status == KTH_ERR_SESSION) client_session_forget(client, session);
     client_session_release(client, session);

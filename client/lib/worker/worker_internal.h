@@ -5,6 +5,7 @@
  * - worker_send.c sends claims, and open_claims.c decides how many claims overlap.
  * - worker_task.c runs handlers and reports their outcomes.
  * - worker_heartbeat.c renews leases.
+ * - worker_declare.c tells the cluster which tasks have a handler.
  * - worker_maintenance.c handles time limits, progress, releases and control requests.
  * - worker_watchdog.c starts the watchdog process.
  * - worker_state.c has the shared helpers for errors, logging and waiting.
@@ -43,7 +44,6 @@
 #define WORKER_GIVE_UP_MS        60000u
 #define WORKER_OVERTIME_MS       30000u /* How long a job keeps its lease after its time limit. */
 #define WORKER_REJECTED_RETRY_MS 5000u  /* Retry delay after a rejection. */
-#define WORKER_UNKNOWN_MAX       64u
 
 /* One claim response, shared by the tasks of its jobs. */
 struct worker_jobs {
@@ -138,13 +138,6 @@ struct worker_backoff {
     uint64_t until_ms; /* Do not claim before this time. */
 };
 
-/* A task name for which this worker has no handler. */
-struct worker_unknown {
-    uint64_t first_seen_ms;
-    uint64_t logged_at_ms;
-    char name[KTH_WORKER_NAME_MAX + 1];
-};
-
 /* Limits at which the worker stops by itself. See kth_worker_end_after(). */
 struct worker_limits {
     uint64_t jobs_max;
@@ -221,9 +214,8 @@ struct kth_worker {
     uint32_t thread_count; /* Exceeds `concurrency` after handlers have hung. Locked. */
     uint32_t lease_ms;
     uint32_t grace_ms;
-    uint32_t deploy_wait_ms;    /* How long the jobs of a task without a handler are snoozed. */
-    uint32_t lease_shortest_ms; /* Shortest lease time among the tasks. Locked. */
-    uint64_t task_number;       /* The last assigned task number. Locked. */
+    uint32_t lease_shortest_ms;      /* Shortest lease time among the tasks. Locked. */
+    uint64_t task_number;            /* The last assigned task number. Locked. */
     struct worker_releases releases; /* Locked, like the next two fields. */
     struct worker_backoff backoff;
     struct worker_limits end;
@@ -242,9 +234,10 @@ struct kth_worker {
     char queue_names[KTH_CLAIM_QUEUES_MAX][KTH_QUEUE_NAME_MAX + 1];
     char error[CLIENT_ERROR_SIZE];                       /* See kth_worker_error(). */
     struct worker_handler handlers[WORKER_HANDLERS_MAX]; /* Sorted by name. */
-    struct worker_handler others; /* The fallback handler, if `run` is set. */
-    size_t unknown_count;         /* Locked, like the next field. */
-    struct worker_unknown unknown[WORKER_UNKNOWN_MAX];
+    struct worker_handler others;   /* The fallback handler, if `run` is set. */
+    struct kth_id declared_session; /* The last session that was sent the tasks. Locked. */
+    bool must_declare_again;        /* The cluster could not store those tasks. Locked. */
+    uint64_t unknown_logged_ms;     /* The last warning about a task without a handler. Locked. */
     struct worker_thread threads[2 * WORKER_CONCURRENCY_MAX];
     struct kth_task tasks[WORKER_TASKS_MAX]; /* Only 2 * concurrency are used. */
 };
@@ -264,6 +257,12 @@ bool worker_is_stopping(const struct kth_worker *worker);
 
 /* Returns the handler for @name, the fallback handler, or NULL if there is neither. */
 const struct worker_handler *worker_handler_find(const struct kth_worker *worker, const char *name);
+
+/* Declares the tasks for @session, unless that was done or the worker has a fallback handler. */
+enum kth_status worker_declare(struct kth_worker *worker, const struct kth_id *session);
+
+/* Repeats a declaration that the cluster could not store, for example because of its feature level. */
+void worker_declare_again(struct kth_worker *worker);
 
 /* Starts another handler thread. Returns false on failure. The caller holds the lock. */
 bool worker_add_thread(struct kth_worker *worker);

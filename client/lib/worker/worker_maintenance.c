@@ -194,6 +194,7 @@ static void poll_control_request(struct kth_worker *worker)
     if (client_wish(worker->client, &wish, &heard) != KTH_OK) return;
     if (wish >= KTH_WISH_QUIET) worker_quiet(worker);
     if (wish >= KTH_WISH_STOP) kth_worker_stop(worker);
+    worker_declare_again(worker);
     /* A worker that has stopped claiming never recovers the jobs of a lost claim response, so it
      * needs heartbeats to release those jobs. */
     (void)pthread_mutex_lock(&worker->lock);

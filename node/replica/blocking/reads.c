@@ -11,6 +11,7 @@
  * of records get only a share of the event loop's time. */
 #include <stdlib.h>
 
+#include "node/replica/blocking/waiter_choice.h"
 #include "node/replica/replica_internal.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
@@ -89,13 +90,14 @@ static struct fsm_claim claim_at(const void *context, uint32_t index)
     return claimers_at(&r->claimers, index, r->now.mono_ms);
 }
 
-static bool has_waiter(const void *context, struct slice queue)
+static bool has_waiter(const void *context, struct slice queue, struct slice task)
 {
     const struct replica *r = context;
-    return waiters_queue_find(&r->waiters, queue) != NULL;
+    return waiter_for_task(r->fsm, waiters_queue_find(&r->waiters, queue), task) != NULL;
 }
 
-static void put_causes(struct replica *r, const struct proposal *proposal, struct buffer *result)
+void replica_query_causes(struct replica *r, struct slice query,
+                          const struct fsm_visibility *visible, struct buffer *result)
 {
     const struct fsm_claims claims = {
         .context = r,
@@ -106,7 +108,7 @@ static void put_causes(struct replica *r, const struct proposal *proposal, struc
         .is_disk_full = capacity_for_command(r, false, ENTRY_HEADER_BYTES) == KTH_ERR_NOSPACE,
     };
     fsm_use_claims(r->fsm, replica_is_leader(r) ? &claims : NULL);
-    fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
+    fsm_query(r->fsm, query, visible, result);
     fsm_use_claims(r->fsm, NULL);
 }
 
@@ -120,7 +122,7 @@ static void respond(struct replica *r, struct proposal *proposal, enum kth_statu
         if (type_of(proposal) == QUERY_CLAIMERS) {
             put_claimers(r, proposal, result);
         } else if (type_of(proposal) == QUERY_CAUSE || type_of(proposal) == QUERY_CAUSES) {
-            put_causes(r, proposal, result);
+            replica_query_causes(r, query_of(proposal), proposal->visible, result);
         } else {
             fsm_query(r->fsm, query_of(proposal), proposal->visible, result);
         }

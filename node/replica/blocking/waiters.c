@@ -91,12 +91,6 @@ struct waiter_queue *waiters_queue_find(const struct waiters *waiters, struct sl
     return queue_find(waiters, name, waiters_name_hash(waiters, name));
 }
 
-struct waiter *waiters_queue_first(const struct waiter_queue *queue)
-{
-    const struct waiter_link *first = TAILQ_FIRST(&queue->wait_list);
-    return first == NULL ? NULL : first->waiter;
-}
-
 static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name)
 {
     KTH_ASSERT(name.size <= KTH_QUEUE_NAME_MAX);
@@ -105,7 +99,7 @@ static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name
     if (queue != NULL) return queue;
     if (waiters->queue_count >= waiters->bucket_count) buckets_grow(waiters);
     queue = memory_require(calloc(1, sizeof(*queue)));
-    TAILQ_INIT(&queue->wait_list);
+    LIST_INIT(&queue->lists);
     queue->hash = hash;
     queue->burst = 1;
     queue->name_size = (uint8_t)name.size;
@@ -120,7 +114,7 @@ static struct waiter_queue *queue_get(struct waiters *waiters, struct slice name
 /* Frees @queue if it is no longer in use. */
 static void queue_settle(struct waiters *waiters, struct waiter_queue *queue)
 {
-    if (!TAILQ_EMPTY(&queue->wait_list) || queue->outstanding > 0 || queue->hot) return;
+    if (!LIST_EMPTY(&queue->lists) || queue->outstanding > 0 || queue->hot) return;
     struct waiter_queue **at = bucket_of(waiters, queue->hash);
     while (*at != queue) {
         at = &(*at)->bucket_next;
@@ -161,19 +155,39 @@ void waiters_clear_hot(struct waiters *waiters, struct waiter_queue *queue)
 
 /* ---- Wait lists ---- */
 
+struct wait_list *waiters_list_find(const struct waiter_queue *queue, uint64_t tasks)
+{
+    struct wait_list *list = queue == NULL ? NULL : LIST_FIRST(&queue->lists);
+    while (list != NULL && list->tasks != tasks) {
+        list = LIST_NEXT(list, in_queue);
+    }
+    return list;
+}
+
+static struct wait_list *list_get(struct waiter_queue *queue, uint64_t tasks)
+{
+    struct wait_list *list = waiters_list_find(queue, tasks);
+    if (list != NULL) return list;
+    list = memory_alloc(sizeof(*list));
+    *list = (struct wait_list){.queue = queue, .tasks = tasks};
+    TAILQ_INIT(&list->links);
+    LIST_INSERT_HEAD(&queue->lists, list, in_queue);
+    return list;
+}
+
 /* Inserts @link into the wait list in order of arrival. A new waiter belongs at the end. A
  * waiter whose proposed claim got no job was near the front, so the search for its position
  * starts there. */
-static void wait_list_insert(struct waiter_queue *queue, struct waiter_link *link)
+static void wait_list_insert(struct wait_list *list, struct waiter_link *link)
 {
     uint64_t number = link->waiter->deadline.number;
-    const struct waiter_link *last = TAILQ_LAST(&queue->wait_list, wait_list);
-    link->queue = queue;
+    const struct waiter_link *last = TAILQ_LAST(&list->links, waiter_links);
+    link->list = list;
     if (last == NULL || last->waiter->deadline.number < number) {
-        TAILQ_INSERT_TAIL(&queue->wait_list, link, place);
+        TAILQ_INSERT_TAIL(&list->links, link, place);
         return;
     }
-    struct waiter_link *successor = TAILQ_FIRST(&queue->wait_list);
+    struct waiter_link *successor = TAILQ_FIRST(&list->links);
     while (successor->waiter->deadline.number < number) {
         successor = TAILQ_NEXT(successor, place);
     }
@@ -182,9 +196,13 @@ static void wait_list_insert(struct waiter_queue *queue, struct waiter_link *lin
 
 static void wait_list_remove(struct waiters *waiters, struct waiter_link *link)
 {
-    struct waiter_queue *queue = link->queue;
-    TAILQ_REMOVE(&queue->wait_list, link, place);
-    link->queue = NULL;
+    struct wait_list *list = link->list;
+    struct waiter_queue *queue = list->queue;
+    TAILQ_REMOVE(&list->links, link, place);
+    link->list = NULL;
+    if (!TAILQ_EMPTY(&list->links)) return;
+    LIST_REMOVE(list, in_queue);
+    free(list);
     queue_settle(waiters, queue);
 }
 
@@ -242,6 +260,26 @@ struct waiter *waiters_older_copy(const struct waiter *waiter)
     return find_copy(LIST_NEXT(waiter, by_claim), &waiter->claim);
 }
 
+/* ---- The waiters of a session ---- */
+
+static size_t session_bucket(const struct waiters *waiters, const struct kth_id *session)
+{
+    return waiters_name_hash(waiters, slice_of(session->bytes, KTH_ID_BYTES)) %
+           WAITERS_CLAIM_BUCKETS;
+}
+
+struct waiter *waiters_of_session(const struct waiters *waiters, const struct kth_id *session,
+                                  const struct waiter *after)
+{
+    struct waiter *waiter = after == NULL
+                                ? LIST_FIRST(&waiters->by_session[session_bucket(waiters, session)])
+                                : LIST_NEXT(after, by_session);
+    while (waiter != NULL && !kth_id_equal(&waiter->claim.session, session)) {
+        waiter = LIST_NEXT(waiter, by_session);
+    }
+    return waiter;
+}
+
 /* ---- Waiter lifecycle ---- */
 
 struct waiter *waiters_add(struct waiters *waiters, struct proposal *proposal, struct slice command,
@@ -280,13 +318,18 @@ static void woken_by_clear(struct waiters *waiters, struct waiter *waiter)
     queue_settle(waiters, queue);
 }
 
-void waiters_idle(struct waiters *waiters, struct waiter *waiter)
+void waiters_idle(struct waiters *waiters, struct waiter *waiter, uint64_t tasks)
 {
     KTH_ASSERT(waiter->proposed);
     waiter->proposed = false;
     for (uint16_t i = 0; i < waiter->claim.queue_count; i++) {
-        wait_list_insert(queue_get(waiters, waiter->claim.queues[i]), &waiter->links[i]);
+        struct waiter_queue *queue = queue_get(waiters, waiter->claim.queues[i]);
+        wait_list_insert(list_get(queue, tasks), &waiter->links[i]);
     }
+    waiter->tasks = tasks;
+    struct waiter_bucket *bucket =
+        &waiters->by_session[session_bucket(waiters, &waiter->claim.session)];
+    LIST_INSERT_HEAD(bucket, waiter, by_session);
     woken_by_clear(waiters, waiter);
     TAILQ_INSERT_TAIL(&waiters->idle, waiter, idle);
 }
@@ -300,6 +343,7 @@ static void leave(struct waiters *waiters, struct waiter *waiter)
         wait_list_remove(waiters, &waiter->links[i]);
     }
     TAILQ_REMOVE(&waiters->idle, waiter, idle);
+    LIST_REMOVE(waiter, by_session);
     waiter->proposed = true;
 }
 

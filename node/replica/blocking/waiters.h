@@ -1,7 +1,8 @@
 /* waiters.h - Wait lists for claims that block on the leader until a job arrives or they time out.
  *
  * A waiter is either idle (its claim is not in the log) or proposed (its claim is in a log entry).
- * An idle waiter is in the wait list of every queue that its claim names, in order of arrival. If a
+ * An idle waiter is in a wait list of every queue that its claim names, in order of arrival. A queue
+ * has one wait list for each task list, so a job costs nothing for the waiters of other tasks. If a
  * proposed claim gets no job, the waiter returns to its original position. A queue is woken, or
  * "hot", when jobs become claimable in it while it has waiters.
  *
@@ -23,11 +24,12 @@
 
 #define WAITERS_CLAIM_BUCKETS 4096u
 
+struct wait_list;
 struct waiter_queue;
 
 struct waiter_link { /* Links one waiter into the wait list of one queue. */
     struct waiter *waiter;
-    struct waiter_queue *queue; /* NULL if the link is not in a wait list. */
+    struct wait_list *list; /* NULL if the link is not in a wait list. */
     TAILQ_ENTRY(waiter_link) place;
 };
 
@@ -37,6 +39,7 @@ struct waiter {
     /* Check the claim again after the entry with this sequence number is applied. 0 means that no
      * check is scheduled. */
     uint64_t recheck;
+    uint64_t tasks; /* The id of the session's task list when the waiter became idle. */
     bool proposed;
     bool had_copy; /* Another copy of the claim was proposed while this waiter existed. */
     /* The queue whose wakeup caused this claim to be proposed, or NULL. */
@@ -44,16 +47,29 @@ struct waiter {
     TAILQ_ENTRY(waiter) idle;
     TAILQ_ENTRY(waiter) rechecks;
     LIST_ENTRY(waiter) by_claim;
+    LIST_ENTRY(waiter) by_session;
     struct slice command;       /* A copy of the encoded claim, stored after the links. */
     struct command_claim claim; /* The decoded claim. Its slices point into the field above. */
     struct waiter_link links[]; /* One link for each queue of the claim. */
+};
+
+/* The idle waiters of one queue whose sessions share a task list. Never empty. */
+struct wait_list {
+    struct waiter_queue *queue;
+    LIST_ENTRY(wait_list) in_queue;
+    TAILQ_HEAD(waiter_links, waiter_link) links; /* In order of arrival. */
+    uint64_t tasks;
+    /* Set by the caller while it chooses waiters: how well the next job suits them (enum fsm_fit),
+     * and how many more jobs they can probably get. */
+    uint8_t fit;
+    int64_t jobs;
 };
 
 /* The waiters of one job queue. This struct exists while the queue has idle waiters, has claims in
  * flight from a wakeup, or is in the list of woken queues. */
 struct waiter_queue {
     struct waiter_queue *bucket_next;
-    TAILQ_HEAD(wait_list, waiter_link) wait_list; /* Idle waiters, in order of arrival. */
+    LIST_HEAD(wait_lists, wait_list) lists;
     uint32_t outstanding; /* Claims in flight that were proposed because this queue was woken. */
     uint32_t burst;       /* Minimum number of claims to propose in the next round. */
     bool hot;             /* The queue is in the list of woken queues. */
@@ -78,6 +94,7 @@ struct waiters {
     uint32_t queue_count;
     /* Hash table of all waiters by session and claim number, used only for lookups. */
     LIST_HEAD(waiter_bucket, waiter) by_claim[WAITERS_CLAIM_BUCKETS];
+    struct waiter_bucket by_session[WAITERS_CLAIM_BUCKETS]; /* The same for the idle waiters. */
 };
 
 void waiters_init(struct waiters *waiters, uint32_t count_max, uint64_t hash_seed);
@@ -100,8 +117,13 @@ struct waiter *waiters_newest_copy(const struct waiters *waiters,
                                    const struct command_claim *claim);
 struct waiter *waiters_older_copy(const struct waiter *waiter);
 
-/* Makes a proposed waiter idle and inserts it into its wait lists, in order of arrival. */
-void waiters_idle(struct waiters *waiters, struct waiter *waiter);
+/* Makes a proposed waiter idle and inserts it into the wait lists for @tasks, in order of arrival. */
+void waiters_idle(struct waiters *waiters, struct waiter *waiter, uint64_t tasks);
+
+/* Returns the idle waiter of @session that follows @after, which is NULL for the first. Returns NULL
+ * at the end. */
+struct waiter *waiters_of_session(const struct waiters *waiters, const struct kth_id *session,
+                                  const struct waiter *after);
 
 /* Starts tracking the deadline of an idle waiter, so that waiters_expired() can return it. */
 void waiters_arm(struct waiters *waiters, struct waiter *waiter);
@@ -133,11 +155,16 @@ struct waiter *waiters_take_recheck(struct waiters *waiters, uint64_t entry_numb
 /* Returns the seeded hash of the queue name @name. */
 uint64_t waiters_name_hash(const struct waiters *waiters, struct slice name);
 
-/* Returns the wait list of queue @name, or NULL if there is none. The pointer is valid until a
+/* Returns the waiters of queue @name, or NULL if there is none. The pointer is valid until a
  * waiter is removed, proposed or made idle. */
 struct waiter_queue *waiters_queue_find(const struct waiters *waiters, struct slice name);
-/* Returns the first idle waiter of @queue, or NULL. */
-struct waiter *waiters_queue_first(const struct waiter_queue *queue);
+/* Returns the wait list of @queue for @tasks, or NULL. @queue may be NULL. */
+struct wait_list *waiters_list_find(const struct waiter_queue *queue, uint64_t tasks);
+
+static inline struct waiter *waiters_list_first(const struct wait_list *list)
+{
+    return TAILQ_FIRST(&list->links)->waiter;
+}
 
 /* Adds queue @name to the list of woken queues if it has waiters. Call when jobs become
  * claimable. */

@@ -2,6 +2,8 @@
 
 #include <stddef.h>
 
+#include "raft_fsm/base/containers/slot_list.h"
+
 void timer_heap_init(struct timer_heap *heap, const struct chunks *side, uint32_t offset)
 {
     *heap = (struct timer_heap){.side = side, .offset = offset};
@@ -175,4 +177,28 @@ uint32_t timer_heap_collect(const struct timer_heap *heap, uint64_t due, uint32_
         slots_out[i] = timer_at(heap, slots_out[i])->slot;
     }
     return given;
+}
+
+bool timer_heap_search(const struct timer_heap *heap,
+                       bool (*accepts)(const void *context, uint32_t slot), const void *context,
+                       uint32_t tests_max, uint32_t *slot_out)
+{
+    uint64_t pending[34] = {0}; /* A depth-first search leaves one position on each level. */
+    uint32_t pending_count = 1;
+    const struct timer *best = NULL;
+    while (pending_count > 0) {
+        uint64_t place = pending[--pending_count];
+        if (place >= heap->count) continue;
+        const struct timer *timer = timer_at(heap, (uint32_t)place);
+        if (best != NULL && before(best, timer)) continue;
+        if (tests_max-- == 0) return false;
+        if (accepts(context, timer->slot)) {
+            best = timer;
+        } else {
+            pending[pending_count++] = 2 * place + 2;
+            pending[pending_count++] = 2 * place + 1;
+        }
+    }
+    *slot_out = best == NULL ? SLOT_NONE : best->slot;
+    return true;
 }

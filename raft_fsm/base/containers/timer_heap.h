@@ -58,6 +58,12 @@ uint64_t timer_heap_due(const struct timer_heap *heap);
 uint32_t timer_heap_collect(const struct timer_heap *heap, uint64_t due, uint32_t *slots_out,
                             uint32_t count_max);
 
+/* Sets *@slot_out to the slot of the earliest timer that @accepts, or to SLOT_NONE. Returns false if
+ * the search would have to test more than @tests_max slots. */
+bool timer_heap_search(const struct timer_heap *heap,
+                       bool (*accepts)(const void *context, uint32_t slot), const void *context,
+                       uint32_t tests_max, uint32_t *slot_out);
+
 /* Returns true if the heap holds @timer at the position recorded for its slot, and @timer is not
  * due before its parent in the heap. Used by consistency checks. */
 bool timer_heap_contains(const struct timer_heap *heap, const struct timer *timer);

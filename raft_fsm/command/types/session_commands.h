@@ -1,5 +1,5 @@
-/* session_commands.h - Control requests ("wishes") that tell a worker to quiet or stop. Included by
- * command.h.
+/* session_commands.h - Control requests ("wishes") that tell a worker to quiet or stop, and the
+ * tasks that a worker declares. Included by command.h.
  *
  * A worker finds its control request in the result of version 2 of SESSION_OPEN. The HTTP API also
  * adds it to each heartbeat's response, with QUERY_WISH. */
@@ -39,6 +39,37 @@ struct command_session_wish {
     uint8_t wish;
 };
 #define FIELDS_command_session_wish(F) F(id, session), F(u8, wish)
+
+/* COMMAND_SESSION_TASKS replaces the session's task list. The result has no body. If the list cannot
+ * be stored, the command fails and leaves the session without a list, so that no task is left out. */
+struct command_session_tasks {
+    struct kth_id session;
+    /* Each task as {u8 size, name}, in ascending byte order. Empty for a session that takes all. */
+    struct slice names;
+};
+#define FIELDS_command_session_tasks(F) F(id, session), F(slice32, names)
+
+/* Reads the next task from the @names of a valid list. Returns false at the end. */
+static inline bool task_names_next(struct reader *names, struct slice *name_out)
+{
+    if (reader_left(names) == 0) return false;
+    *name_out = read_slice(names, read_u8(names));
+    return true;
+}
+
+/* Returns the number of tasks in @names, or 0 if the list is empty, invalid or beyond a limit. */
+uint32_t task_names_count(struct slice names);
+
+/* Appends @name to a list, unless no job can have that task. */
+void task_names_put(struct buffer *names, struct slice name);
+
+/* Returns true if a declaration that failed with @status has left the session taking all tasks, and
+ * should be repeated later. A node of an older release reports an unknown command as a format error. */
+static inline bool session_tasks_may_succeed_later(enum kth_status status)
+{
+    return status == KTH_ERR_VERSION || status == KTH_ERR_FORMAT || status == KTH_ERR_MEMORY ||
+           status == KTH_ERR_CONFLICT;
+}
 
 /* QUERY_WISH returns the control request of a session, as a u8. */
 struct query_wish {

@@ -1,8 +1,8 @@
 #include "raft_fsm/state/crashes.h"
 
 #include "raft_fsm/queue/backoff.h"
-#include "raft_fsm/state/group/group_turns.h"
 #include "raft_fsm/state/message/messages.h"
+#include "raft_fsm/state/task/backlogs.h"
 #include "raft_fsm/state/transition.h"
 
 /* Containers can share a host name and a pid, so such a match delays a job only for this long. */
@@ -67,8 +67,10 @@ bool fsm_would_postpone(const struct fsm *fsm, const struct kth_id *session, str
     if (fsm->sessions.by_process[SUSPECTS_ALL].count == 0) return false;
     uint32_t claimer = session_table_find(&fsm->sessions, session);
     uint32_t from = queue_table_find(&fsm->queues, queue);
-    uint32_t slot = from == SLOT_NONE ? SLOT_NONE : group_turns_next_job(fsm, from);
-    if (claimer == SLOT_NONE || slot == SLOT_NONE) return false;
+    if (claimer == SLOT_NONE || from == SLOT_NONE) return false;
+    uint32_t list = session_side_at(&fsm->sessions, claimer)->task_list;
+    uint32_t slot = backlogs_next_job(fsm, from, list);
+    if (slot == SLOT_NONE) return false;
     const struct job *job = job_at(&fsm->jobs, slot);
     return job_is_suspect(job) && suspect_must_wait(fsm, job, claimer);
 }

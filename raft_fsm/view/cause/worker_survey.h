@@ -1,7 +1,8 @@
-/* worker_survey.h - Works out from the leader's record of claims whether a queue has workers.
+/* worker_survey.h - Works out from the leader's record of claims whether a job has workers.
  *
  * A worker serves a queue if it has claimed from that queue, has not been asked to quiet or stop, has
- * not expired, and either holds a job or has claimed recently. Owner thread only. */
+ * not expired, and either holds a job or has claimed recently. It serves a job of that queue unless
+ * its task list lacks the job's task. Owner thread only. */
 #ifndef KTH_RAFT_FSM_VIEW_CAUSE_WORKER_SURVEY_H
 #define KTH_RAFT_FSM_VIEW_CAUSE_WORKER_SURVEY_H
 
@@ -18,18 +19,22 @@ enum worker_supply {
 struct queue_workers {
     uint8_t supply;    /* enum worker_supply */
     uint16_t silent_s; /* The time since a worker that seems to be gone last claimed, or 0. */
+    bool has_others;   /* Workers of other tasks serve the queue. */
 };
 
 /* Starts zeroed, and is valid for one query. The first lookup that needs the claims scans them all. */
 struct worker_survey {
-    struct queue_workers *by_queue;
-    bool is_complete;
+    struct survey_row *rows; /* Row 0 is unused. */
+    uint32_t row_count;
+    uint32_t *by_queue; /* The first row of each queue, or 0. */
+    /* A chain of the lists of the workers whose queues the leader does not know. */
+    uint32_t unplaced;
     bool has_busy_pool;
 };
 
-/* Returns the workers of the queue at @queue, which must have a job that could start. */
+/* Returns the workers of @job, which could start. */
 struct queue_workers worker_survey_find(struct worker_survey *survey, const struct fsm *fsm,
-                                        uint32_t queue);
+                                        const struct job *job);
 
 void worker_survey_release(struct worker_survey *survey);
 

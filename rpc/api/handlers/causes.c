@@ -50,11 +50,9 @@ static void encode_causes(struct list *list, struct buffer *to)
     command_encode_query_causes(to, &query);
 }
 
-/* Always reads this node's state, because the leader knows no more. */
 static void encode_unknown_tasks(struct list *list, struct buffer *to)
 {
     const struct query_causes query = query_of(list);
-    list->request->stale = true;
     command_encode_unknown_tasks(to, &query);
 }
 

@@ -91,18 +91,87 @@ static void respond_number(struct api_request *request, const char *key, uint64_
     api_respond_object(request, 200);
 }
 
+/* The state of a request that opens a session and declares its tasks. */
+struct opening {
+    struct kth_id session;
+    struct session_opened opened;
+    struct buffer names;
+};
+
+static void free_opening(void *state)
+{
+    struct opening *opening = state;
+    buffer_release(&opening->names);
+    free(opening);
+}
+
+static struct json_out *begin_opened(struct api_request *request,
+                                     const struct session_opened *opened)
+{
+    struct json_out *out = api_object(request);
+    json_add_u64(out, "number", opened->number);
+    put_wish(out, opened->wish);
+    return out;
+}
+
+static void on_declared(struct api_request *request)
+{
+    const struct opening *opening = request->handler_state;
+    bool is_deferred = session_tasks_may_succeed_later(request->upstream.call.status);
+    if (!is_deferred && api_reject_if_call_failed(request)) return;
+    struct json_out *out = begin_opened(request, &opening->opened);
+    if (!is_deferred) json_add_u64(out, "tasks", task_names_count(buffer_slice(&opening->names)));
+    api_respond_object(request, 200);
+}
+
 static void on_open(struct api_request *request)
 {
+    struct opening *opening = request->handler_state;
     struct session_opened opened;
     const struct call *call = &request->upstream.call;
     if (api_reject_if_bad_result(
             request, session_opened_decode(call->body, SESSION_OPEN_VERSION, &opened))) {
         return;
     }
-    struct json_out *out = api_object(request);
-    json_add_u64(out, "number", opened.number);
-    put_wish(out, opened.wish);
-    api_respond_object(request, 200);
+    if (opening == NULL) {
+        (void)begin_opened(request, &opened);
+        api_respond_object(request, 200);
+        return;
+    }
+    const struct command_session_tasks tasks = {opening->session, buffer_slice(&opening->names)};
+    opening->opened = opened;
+    request->handles_errors = true;
+    command_encode_session_tasks(api_command(request), &tasks);
+    api_call(request, on_declared);
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Encodes the tasks at @key in @names, which stays empty if they exceed a limit. */
+static void read_tasks(struct fields *fields, size_t key, struct buffer *names)
+{
+    struct json_cursor cursor;
+    struct slice item;
+    size_t count = 0;
+    if (!field_items(fields, key, "expected an array of task names", &cursor)) return;
+    struct slice *tasks = malloc((KTH_SESSION_TASKS_MAX + 1) * sizeof *tasks);
+    if (tasks == NULL) {
+        field_error_set(&fields->fault, KTH_ERR_NOMEM, NULL, "not enough memory for the tasks");
+        return;
+    }
+    while (count <= KTH_SESSION_TASKS_MAX && json_next_item(&cursor, &item)) {
+        tasks[count++] = field_item_text(fields, key, item);
+    }
+    if (count > KTH_SESSION_TASKS_MAX) count = 0;
+    qsort(tasks, count, sizeof *tasks, compare_names);
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !slice_equal(tasks[i - 1], tasks[i])) task_names_put(names, tasks[i]);
+    }
+    if (names->failed) buffer_clear(names);
+    free(tasks);
 }
 
 /* Returns the id in the Kathikon-Process header, or 0 if the header is missing or malformed. */
@@ -116,9 +185,9 @@ static uint64_t process_of(const struct api_request *request)
 
 void session_open(struct api_request *request)
 {
-    enum { NAME, HOST, PID, TTL, KEYS };
+    enum { NAME, HOST, PID, TTL, TASKS, KEYS };
     _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
-    static const char *const keys[KEYS] = {"name", "host", "pid", "ttl_ms"};
+    static const char *const keys[KEYS] = {"name", "host", "pid", "ttl_ms", "tasks"};
     struct fields fields;
     fields_init(&fields, request->body, keys, KEYS, &request->texts);
     const struct command_session_open open = {
@@ -131,6 +200,13 @@ void session_open(struct api_request *request)
         .version = SESSION_OPEN_VERSION,
         .process = process_of(request),
     };
+    if (field_is_given(&fields, TASKS)) {
+        struct opening *opening = api_state_alloc(request, sizeof *opening, free_opening);
+        if (opening == NULL) return;
+        opening->session = open.session;
+        buffer_init(&opening->names, KTH_SESSION_TASKS_BYTES_MAX);
+        read_tasks(&fields, TASKS, &opening->names);
+    }
     if (api_reject_if_invalid(request, &fields.fault)) return;
     command_encode_session_open(api_command(request), &open);
     api_call(request, on_open);

@@ -103,7 +103,7 @@ says 0 'pay: 3 of 3 attempts failed.' status
 add '{worker: "typo", queue: "unknown", args: "no handler for task typo"}'
 fail_jobs unknown 'retry_in_ms: 3600000'
 says 0 "no handler for task 'typo'" status
-gives true '.queues[] | select(.queue == "unknown") | .message | endswith("give it a separate queue.")' status
+gives true '.queues[] | select(.queue == "unknown") | .message | endswith("with these arguments.")' status
 passed 'status explains the waiting queues, and names the failing tasks'
 
 for command in cancel retry delete 'move --to=other'; do

@@ -161,6 +161,19 @@ class SessionTest(ApiTest):
         self.assertEqual(sorted((job["id"], job["token"], job["cancel_requested"]) for job in held),
                          sorted(zip(jobs, tokens, (False, True))))
 
+    def test_a_session_claims_only_its_tasks_unless_they_exceed_the_limit(self) -> None:
+        foreign, own = self.make(worker="invoice"), self.make(worker="mail")
+        self.assertEqual(self.good(send("PUT", self.session, {"tasks": ["sms", "mail", "sms", "", "no\njob"]}))["tasks"], 2)
+        self.assertNotIn("tasks", self.good(send("PUT", self.session, {})))
+        self.assertEqual([job["id"] for job in self.claim(session=self.id, number=1, count=2)], [own])
+        names = [f"task{number}" for number in range(10_000)]
+        self.assertEqual(self.good(send("PUT", self.session, {"tasks": names}))["tasks"], 10_000)
+        self.assertEqual(self.claim(session=self.id, number=2), [])
+        for too_many in [*names, "one more"], [name.ljust(255, "x") for name in names[:4097]]:
+            self.assertEqual(self.good(send("PUT", self.session, {"tasks": too_many}))["tasks"], 0)
+        self.assertEqual([job["id"] for job in self.claim(session=self.id, number=3)], [foreign])
+        self.refused(send("PUT", self.session, {"tasks": "mail"}), 400, "invalid")
+
     def test_a_heartbeat_carries_the_control_request(self) -> None:
         self.assertEqual(self.good(post(self.session + "/heartbeat")), {"jobs": [], "wish": None})
         for wish in ("quiet", "stop"):

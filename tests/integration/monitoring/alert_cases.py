@@ -96,6 +96,8 @@ MINUTES = {
     "expiry": ("TokenEnds CertificateEnds CaEnds", {f"{name}_end_time_seconds": 86400 for name in ("token", "certificate", "ca")}),
     "jobs wait": ("JobsWait", {'queue_oldest_seconds{queue="q"}': 700}),
     "jobs wait in a paused queue": ("", {'queue_oldest_seconds{queue="q"}': 700, 'queue_paused{queue="q"}': 1}),
+    "a task has no handler": ("UnknownTask", {'queue_unknown_task{queue="q",worker="typo"}': (1, None)}),
+    "a deployment adds a task": ("", {'queue_unknown_task{queue="q",worker="new"}': ("_x5 1 1 1", None)}),
     "full queue": ("QueueNearLimit", {'jobs{queue="q",state="available"}': 95}),
     "discarded jobs": ("JobsDiscarded", {DISCARDED: "0+1x8"}),
     "expired messages": ("MessagesExpired", {'queue_expired_messages{queue="q"}': "_x8 1"}),

@@ -2,6 +2,7 @@
  * claimable job within a second, and the leader is stable. sim.c checks that the run ends in
  * time. */
 #include "node/replica/replica_internal.h"
+#include "tests/model/model_parts.h"
 #include "tests/sim/sim.h"
 
 #define HOLD_MS_MAX 1000u
@@ -44,6 +45,17 @@ static uint64_t hold_ms_max(const struct sim *sim, struct seen *seen, uint64_t l
     return sim_now_ms(sim) < seen->delayed_until_ms ? HOLD_MS_MAX + REPAIR_TIMEOUT_MS : HOLD_MS_MAX;
 }
 
+static bool skips(const struct sim *sim, const struct command_claim *claim,
+                  const struct book_job *job)
+{
+    if (!sim->plan.declares_tasks) return false;
+    const struct model *model = sim->witness.model;
+    const struct model_job *stored = model_job_find(model, &job->id);
+    const struct model_session *session = model_session_find(model, &claim->session);
+    /* The claim of a session that has ended keeps its task list, and can get no job anyway. */
+    return stored == NULL || session == NULL || model_skips(session, stored);
+}
+
 /* A claim that a node holds although there is a job for it. */
 static void look_at_waiting(struct sim *sim, uint64_t leader, uint64_t limit_ms)
 {
@@ -62,6 +74,7 @@ static void look_at_waiting(struct sim *sim, uint64_t leader, uint64_t limit_ms)
             const struct book_job *job = &sim->book.jobs[j];
             uint64_t both_ms = job->claimable_ms > since ? job->claimable_ms : since;
             if (job->claimable_ms == 0 || both_ms + limit_ms > sim_now_ms(sim)) continue;
+            if (skips(sim, &command.claim, job)) continue;
             for (uint32_t q = 0; q < command.claim.queue_count; q++) {
                 if (!slice_equal(command.claim.queues[q], book_queue_name(job->view.queue)))
                     continue;

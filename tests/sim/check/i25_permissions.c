@@ -232,6 +232,7 @@ static bool is_allowed(struct sim *sim, const struct span *span, const struct co
     case COMMAND_PROGRESS: return may_job(sim, span, CLAIM, &command->progress.id);
     case COMMAND_CHECKPOINT: return may_job(sim, span, CLAIM, &command->checkpoint.id);
     case COMMAND_SESSION_OPEN:
+    case COMMAND_SESSION_TASKS:
     case COMMAND_HEARTBEAT: return had(span, CLAIM, NULL);
     case COMMAND_SESSION_END: return had(span, CLAIM | MANAGE, NULL);
     case COMMAND_RETRY: return may_job(sim, span, MANAGE, &command->retry.id);

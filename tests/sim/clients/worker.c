@@ -3,7 +3,7 @@
  * tokens. */
 #include "tests/sim/sim.h"
 
-enum step { STEP_OPEN, STEP_CLAIM, STEP_BEAT, STEP_FINISH, STEP_ECHO, STEP_END };
+enum step { STEP_OPEN, STEP_TASKS, STEP_CLAIM, STEP_BEAT, STEP_FINISH, STEP_ECHO, STEP_END };
 
 static bool trouble(struct actor *actor, unsigned percent)
 {
@@ -70,6 +70,24 @@ static void claim(struct actor *actor)
     if (sim->peace) claim.queues[claim.queue_count++] = book_queue_name(BOOK_QUEUE_CLERKS);
     command_encode_claim(actor_command(actor), &claim);
     actor_ask(actor, COMMAND_CLAIM, claim.wait_ms);
+}
+
+/* Returns true before every fourth claim, so that every task soon has a worker. */
+static bool declares_next(const struct actor *actor)
+{
+    return actor->sim->plan.declares_tasks && actor->step != STEP_TASKS &&
+           actor->claim_no % 4 == 0 &&
+           feature_at(fsm_level(actor->sim->witness.whole), FEATURE_TASK_LISTS);
+}
+
+static void declare(struct actor *actor)
+{
+    static const char *const lists[] = {"\4work", "\5other", "\5other\4work", ""};
+    const struct slice names = slice_text(lists[prng_below(&actor->prng, 4)]);
+    actor->step = STEP_TASKS;
+    command_encode_session_tasks(actor_command(actor),
+                                 &(struct command_session_tasks){actor->session, names});
+    actor_ask(actor, COMMAND_SESSION_TASKS, 0);
 }
 
 /* ---- What becomes of the first job in hand ---- */
@@ -296,6 +314,8 @@ static void next(struct actor *actor)
         beat(actor);
     } else if (actor->held > 0) {
         finish(actor);
+    } else if (declares_next(actor)) {
+        declare(actor);
     } else {
         claim(actor);
     }

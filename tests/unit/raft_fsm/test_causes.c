@@ -17,9 +17,10 @@ static struct fsm_claim claim_at(const void *context, uint32_t index)
     return ((const struct fsm_claim *)context)[index];
 }
 
-static bool has_waiter(const void *context, struct slice queue)
+static bool has_waiter(const void *context, struct slice queue, struct slice task)
 {
     (void)context;
+    (void)task;
     return is_waiting && slice_equal(queue, claim.queue);
 }
 
@@ -141,7 +142,7 @@ TEST(a_delay_is_told_apart_from_an_unknown_task)
     }
     (void)fx_fail(fx, 6, fx_claim_one(fx, WORKER, 6), "KeyError: unknown task 'a'");
     assert_int_equal(why(6).cause, CAUSE_BACKOFF);
-    (void)fx_snooze(fx, 7, fx_claim_one(fx, WORKER, 7), UNKNOWN_TASK_SNOOZE_MS);
+    (void)fx_snooze(fx, 7, fx_claim_one(fx, WORKER, 7), UNFIT_ARGS_SNOOZE_MS);
     assert_int_equal(why(7).cause, CAUSE_UNKNOWN_TASK);
     (void)fx_snooze(fx, 8, fx_claim_one(fx, WORKER, 8), 10000);
     assert_int_equal(why(8).cause, CAUSE_SNOOZED);

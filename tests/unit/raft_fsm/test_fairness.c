@@ -380,7 +380,7 @@ static void start(struct run *run, const struct claimed_job *job)
 static void claim(struct run *run)
 {
     uint32_t count = run->load->slots - run->executing;
-    if (count == 0 || fsm_claimable_estimate(run->fsm, slice_text("q")) == 0) return;
+    if (count == 0 || fsm_claimable_estimate(run->fsm, slice_text("q"), 0) == 0) return;
     const struct command_claim command = {.session = session,
                                           .claim_no = ++run->claim_no,
                                           .count_max = count < 1000 ? count : 1000,

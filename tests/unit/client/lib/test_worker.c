@@ -421,21 +421,8 @@ TEST(a_job_without_a_handler_goes_back)
     kth_worker_end_after(bench.worker, 1, 0); /* what goes back does not count */
     kth_worker_listen(bench.worker, keep_words, words);
     run_until(quick, &bench.node.snoozed, 3);
-    assert_string_equal(
-        words, "this worker has no handler for 'other': such jobs are requeued with a 10 s delay. "
-               "Every worker of a queue needs all of its tasks, so deploy the task or give it a "
-               "separate queue");
-}
-
-TEST(it_fails_when_its_name_is_known_for_long)
-{
-    bench.node.worker = "other";
-    begin(1, 1);
-    bench.worker->unknown_count = 1;
-    bench.worker->unknown[0] =
-        (struct worker_unknown){.first_seen_ms = os_now_ms() - 600000, .name = "other"};
-    run_until(quick, &bench.node.failed, 1);
-    assert_string_equal(bench.node.reason, "this worker has no handler for 'other'");
+    assert_string_equal(words, "this worker has no handler for 'other': such jobs are requeued");
+    assert_int_equal(bench.node.failed, 0);
 }
 
 TEST(jobs_without_a_handler_of_their_own_go_to_the_one_for_others)

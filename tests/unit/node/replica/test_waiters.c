@@ -45,15 +45,16 @@ static struct waiter *add(size_t number, uint64_t deadline_ms, const char *a, co
     struct waiter *waiter = waiters_add(&waiters, &proposals[number], buffer_slice(&bytes),
                                         &command.claim, deadline_ms);
     buffer_release(&bytes); /* it keeps a copy */
-    waiters_idle(&waiters, waiter);
+    waiters_idle(&waiters, waiter, 0);
     waiters_arm(&waiters, waiter);
     return waiter;
 }
 
 static struct waiter *first_of(const char *queue)
 {
-    const struct waiter_queue *line = waiters_queue_find(&waiters, slice_text(queue));
-    return line == NULL ? NULL : waiters_queue_first(line);
+    const struct wait_list *list =
+        waiters_list_find(waiters_queue_find(&waiters, slice_text(queue)), 0);
+    return list == NULL ? NULL : waiters_list_first(list);
 }
 
 TEST(who_came_first_stands_first_in_each_of_its_lines)
@@ -65,7 +66,7 @@ TEST(who_came_first_stands_first_in_each_of_its_lines)
     waiters_propose(&waiters, one, NULL);
     assert_null(first_of("a"));
     assert_ptr_equal(first_of("b"), two);
-    waiters_idle(&waiters, one); /* and comes back */
+    waiters_idle(&waiters, one, 0); /* and comes back */
     assert_ptr_equal(first_of("b"), one);
     assert_true(slice_equal(one->claim.queues[1], slice_text("b")));
 }
@@ -133,7 +134,7 @@ TEST(lines_agree_with_a_naive_list)
             }
             count--;
         } else if (by_number[i]->proposed) {
-            waiters_idle(&waiters, by_number[i]);
+            waiters_idle(&waiters, by_number[i], 0);
             waiters_arm(&waiters, by_number[i]);
         } else {
             waiters_propose(&waiters, by_number[i], NULL);

@@ -30,6 +30,7 @@
     X(session_open_3)       \
     X(session_open_4)       \
     X(session_end)          \
+    X(session_tasks)        \
     X(session_wish)         \
     X(query_wish)           \
     X(tick)                 \

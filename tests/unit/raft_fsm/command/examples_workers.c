@@ -12,6 +12,12 @@ void example_session_open_3(struct buffer *to)
     command_encode_session_open(to, &open);
 }
 
+void example_session_tasks(struct buffer *to)
+{
+    const struct command_session_tasks tasks = {example_id(0x50), slice_text("\4mail\3sms")};
+    command_encode_session_tasks(to, &tasks);
+}
+
 void example_query_job_4(struct buffer *to)
 {
     example_query_job(to);

@@ -23,6 +23,8 @@
 #define DUMP_RECORD_PAUSE           CARRIED /* The reason. The load sets the user and the time. */
 #define DUMP_RECORD_SESSION         LEFT_OUT("workers open new sessions")
 #define DUMP_RECORD_SESSION_CONTROL LEFT_OUT("workers open new sessions")
+#define DUMP_RECORD_TASK_LIST       LEFT_OUT("workers declare their tasks again")
+#define DUMP_RECORD_SESSION_TASKS   LEFT_OUT("workers open new sessions")
 #define DUMP_RECORD_GROUP           LEFT_OUT("jobs recreate their groups, with new turns and full buckets")
 #define DUMP_RECORD_JOB             CARRIED
 #define DUMP_RECORD_SCHEDULE        CARRIED
