@@ -9,7 +9,7 @@ import {Pool} from "../lib/worker/pool.js";
 import {WatchedSession, stoppingMs} from "../lib/watchdog/watched_session.js";
 
 const ignore = () => undefined;
-const poolOf = (options) => new Pool({queues: ["q"], ended: ignore, log: ignore, opened: ignore, tell: ignore, ...options});
+const poolOf = (options) => new Pool({queues: ["q"], tasks: new Map(), ended: ignore, log: ignore, opened: ignore, tell: ignore, ...options});
 
 // Runs a pool whose claims get these answers in turn, until none are left. A leading number sets the concurrency.
 async function claims(...answers) {

@@ -302,3 +302,11 @@ test("repeated calls of start() and end() neither leave a worker behind nor prev
   const {status, stdout, stderr} = spawnSync(process.execPath, ["--input-type=module", "-e", script], {timeout: 30000 * factor, killSignal: "SIGKILL"});
   assert.deepEqual([status, String(stdout), String(stderr)], [0, "done\ndone\n", ""]);
 });
+
+test("a job waits until its task is registered", async () => {
+  const job = await client.enqueue("js.late", {}, mine);
+  assert.ok(await within(20, async () => (await client.request("GET", `/v1/jobs/${job.id}/cause`)).cause === "unknown_task"));
+  assert.deepEqual((await client.get(job.id)).history.map(({event}) => event), ["enqueued"]);
+  worker.handle("js.late", () => "served", {queue: mine.queue});
+  assert.equal(await job.result({timeoutMs: 30000 * factor}), "served");
+});

@@ -10,7 +10,7 @@ from contextlib import closing
 from unittest import mock
 
 import jobs_of_tests as jobs
-from kathikon import Client, Conflict, Invalid, JobFailed, NewJob, Worker
+from kathikon import Client, Conflict, Invalid, JobFailed, NewJob, Worker, task
 from kathikon.testing import node
 
 there = node()
@@ -192,14 +192,12 @@ class WorkerTest(unittest.TestCase):
         self.assertEqual(last["errors"][0]["reason"], "time limit")
         self.assertTrue(within(5, lambda: jobs.seen == ["runs", "time limit"]))
 
-    def test_a_job_that_nobody_knows_goes_back_for_a_while(self):
-        """As new kinds of jobs do in a deploy, before the workers that know them have come."""
-        job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="python", max_attempts=1))
-        self.assertTrue(within(20, lambda: self.client.get(job.id)["state"] == "scheduled"))
-        self.assertEqual(self.client.get(job.id)["attempts"], 0)
-        with mock.patch.dict(os.environ, KATHIKON_DEPLOY_WAIT_MS="0"), Worker(queues=["impatient"]):
-            job = self.client.enqueue(NewJob("py.typo", {}).with_options(queue="impatient", max_attempts=1))
-            self.assertRegex(self.failure(job)["errors"][0]["reason"], "unknown task 'py.typo'; this worker has: .*py.greet")
+    def test_a_job_waits_until_its_task_is_defined(self):
+        job = self.client.enqueue(NewJob("py.late", {}).with_options(queue="python", max_attempts=1))
+        self.assertTrue(within(20, lambda: self.client.request("GET", f"/v1/jobs/{job.id}/cause").get("cause") == "unknown_task"))
+        self.assertEqual([event["event"] for event in self.client.get(job.id)["history"]], ["enqueued"])
+        task("py.late", queue="python")(lambda: "served")
+        self.assertEqual(job.result(60), "served")
 
 
 class SteeredTest(unittest.TestCase):

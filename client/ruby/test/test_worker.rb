@@ -97,6 +97,17 @@ class WorkerTest < Minitest::Test
     sleep 0.01 until yield # The test runner stops the test if this hangs.
   end
 
+  def test_a_job_waits_until_its_task_is_defined
+    late = client.enqueue(Kathikon::NewJob.new("late", {}, queue: "late"))
+    worker = Kathikon::Worker.new(queues: ["late"]).start
+    until_it { client.request("GET", "/v1/jobs/#{late.id}/cause")["cause"] == "unknown_task" }
+    assert_equal ["enqueued"], (client.get(late.id)["history"].map { |item| item["event"] })
+    Tasks.task(:Late, "late") { "served" }
+    assert_equal "served", late.result
+  ensure
+    worker&.stop
+  end
+
   def test_a_job_that_is_sent_twice_is_made_once
     one = job(delay: 60)
     assert_equal %w[new exists], (Array.new(2) { client.enqueue(one).outcome })

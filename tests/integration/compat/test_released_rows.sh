@@ -54,6 +54,8 @@ current)
   omitted+='|^a (claim|job) unreadable'
   # This row expects a poll for control requests, which now arrive with the heartbeats.
   omitted+='|^heartbeats, held poll'
+  # These rows expect that a worker claims a job of an unknown task, and fails it after KATHIKON_DEPLOY_WAIT_MS.
+  omitted+='|^(unknown name|invalid deploy wait|settings, quoted numbers)'
   for file in "$suite"/*rows.json; do
     jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not) | if .steps[-1][-1] == "release 0.5" then .steps |= .[:-2] else . end)' \
       "$file" >"$scratch/rows" || fail "cannot read $file"

@@ -19,7 +19,7 @@ from producer_run import ProducerRun
 from settings_run import SettingsRun
 from tester_run import TesterRun
 from token_run import TokenRun
-from worker_run import HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, Run
+from worker_run import HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, RaisingRun, Run
 
 PRODUCERS = {path.stem: path for path in (HERE / "producers").iterdir() if path.suffix in HOW}
 TESTERS = {path.stem: path for path in (HERE / "testers").iterdir() if path.suffix in HOW}
@@ -80,6 +80,8 @@ async def judge(node, runtime, row, folder, gate):
             run = TesterRun(runtime, row, folder, [*HOW[path.suffix], path if HOW[path.suffix] else folder / f"{runtime}-tester"])
         elif "pools" in row:
             run = (ClustersRun if "second" in row else PoolRun)(node, runtime, row, folder)
+        elif "raises" in row:
+            run = RaisingRun(node, runtime, row, folder)
         elif "adds" in row:
             run = GrowingBatchRun(node, runtime, row, folder)
         else:

@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 
 from holds import Holds
-from nodes import BUILD, ELECTION_MS, FACTOR, HERE, PATIENCE, cluster, environment, within
+from nodes import BUILD, ELECTION_MS, FACTOR, HERE, PATIENCE, cluster, environment, held_level, within
 from proxy import Proxy
 
 HOW = {  # what runs a runtime's file
@@ -109,6 +109,8 @@ class Run:
         args = self.row.get("args_text", {})
         job = {"worker": name.partition("@")[0], "queue": queue, "args_text": args if isinstance(args, str) else args.get(name, "{}"),
                "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch, **more}
+        if "group" in self.row:
+            job["group"] = self.row["group"]
         if self.row.get("scheduled"):
             await node.call("PUT", f"/v1/schedules/{queue}", {"cron": "@yearly", "job": job})
             return (await node.call("POST", f"/v1/schedules/{queue}/run"))["id"]
@@ -475,6 +477,32 @@ class GrowingBatchRun(Run):
         return await super().fault_of_rest(proxy, worker)
 
     async def play(self) -> str:
+        async with cluster(1, self.folder) as [self.node]:
+            return await super().play()
+
+
+class RaisingRun(Run):
+    """A row on a separate node, whose feature level rises while the worker runs."""
+
+    async def skips_foreign_job(self) -> bool:
+        foreign, own = await self.enqueue("foreign"), await self.enqueue("ok")
+
+        async def has_completed() -> bool:
+            return (await self.record("ok", own))["state"] == "completed"
+
+        return await within(PATIENCE, has_completed) and story(await self.record("foreign", foreign)) == ""
+
+    async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
+        server = self.node.server
+        server.environment = {}
+        await asyncio.to_thread(server.kill, signal.SIGTERM)
+        await asyncio.to_thread(server.start)
+        await asyncio.to_thread(subprocess.run, [BUILD / "kathikon", "cluster", "upgrade", "--yes"], check=True, capture_output=True,
+                                env=environment(KATHIKON_NODES=server.client))
+        return "" if await within(PATIENCE, self.skips_foreign_job) else "the worker still claims the jobs of other tasks"
+
+    async def play(self) -> str:
+        held_level.set(9)  # Each row runs in its own context.
         async with cluster(1, self.folder) as [self.node]:
             return await super().play()
 

@@ -21,6 +21,7 @@ const untrackedBeatMs = 600; // heartbeat interval while a claim response may ha
 const defaultTtlMs = 60000; // the cluster's default lifetime of a session
 const closeTimeoutMs = 1000; // timeout for closing the session
 const cleanupMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
+const declareMs = 1000; // interval between checks for new tasks
 const warnIntervalMs = 5000; // minimum interval between identical warnings
 const warningsMax = 1000; // maximum number of remembered warnings
 // The watchdog's time to answer is counted in short waits, so that a blocked event loop does not use it up.
@@ -30,7 +31,8 @@ const answerWaits = 4;
 const textOf = (/** @type {unknown} */ error) => (typeof error === "string" ? error : error instanceof KathikonError ? error.message : reasonOf(error));
 
 /**
- * @typedef {{client: any, name: string, ttlMs?: number}} Session `ttlMs` is its lifetime, unless that is the cluster's default.
+ * @typedef {{client: any, name: string, ttlMs?: number, tasks: Map<string, unknown>}} Session `ttlMs` is its lifetime, unless that is
+ *   the cluster's default. `tasks` can grow while the pool runs.
  * @typedef {object} Callbacks
  * @property {(text: string) => void} wish Receives control requests.
  * @property {(text: string, level: string, error?: unknown) => void} log
@@ -49,6 +51,7 @@ export class Pool {
     this.warnedAt = new Map(); // by warning: when it was last logged
     /** @type {((value?: unknown) => void)[]} */ this.waiters = []; // callbacks waiting for a state change
     /** @type {string?} */ this.session = null;
+    /** @type {number?} */ this.declared = null; // the number of tasks that the cluster has stored for the session
     this.opening = new AbortController(); // an unreachable cluster must not keep the process alive after the pool has ended
     this.stopping = false; // the worker is shutting down
     this.released = new Set(); // the ids of the jobs that were released during the shutdown
@@ -96,11 +99,28 @@ export class Pool {
 
   async openSession() {
     const id = newId();
-    const who = {name: cut(this.options.name, 64), host: cut(hostname(), 64), pid: process.pid, ttl_ms: this.options.ttlMs};
-    shared.processId = shared.processId || randomBytes(8).toString("hex").replace(/^0{16}$/, "1".repeat(16));
-    await this.client.transport.call("PUT", `/v1/sessions/${id}`, who, {headers: {"Kathikon-Process": shared.processId}, signal: this.opening.signal});
+    await this._declare(id);
     this.tell({session: (this.session = id), everyMs: this.everyMs});
     if (!this.over) this.options.opened(this);
+    this.declaring = this.declaring || this._keepDeclared();
+  }
+
+  // Opens or renews the session, and declares the tasks, so that its claims skip the jobs of other tasks.
+  async _declare(/** @type {string} */ id) {
+    const tasks = [...this.options.tasks.keys()];
+    const who = {name: cut(this.options.name, 64), host: cut(hostname(), 64), pid: process.pid, ttl_ms: this.options.ttlMs, tasks};
+    shared.processId = shared.processId || randomBytes(8).toString("hex").replace(/^0{16}$/, "1".repeat(16));
+    const opened = await this.client.transport.call("PUT", `/v1/sessions/${id}`, who, {headers: {"Kathikon-Process": shared.processId}, signal: this.opening.signal});
+    if (!this.session || id === this.session) this.declared = opened.tasks === undefined ? null : tasks.length;
+  }
+
+  // Declares the tasks that were registered after the start, or that the cluster could not store before.
+  async _keepDeclared() {
+    while (!this.stopping && !this.over) {
+      await new Promise((resolve) => setTimeout(resolve, this.declared === null ? this.everyMsMax : declareMs).unref());
+      if (!this.session || this.stopping || this.over || this.declared === this.options.tasks.size) continue;
+      await this._declare(this.session).catch((error) => this.over || this.warn("cannot declare the worker's tasks", error));
+    }
   }
 
   loseSession() {

@@ -15,11 +15,8 @@ import {stoppingMs} from "../watchdog/watched_session.js";
 /** @typedef {{outcome?: any, value?: unknown, error?: any, failure?: unknown, tookMs?: number, isLate?: boolean, isInterrupted?: boolean}} End */
 /** @typedef {{run: Function, timeLimitMs: number, backoffMs?: Function, onDiscard?: Function, isModule?: boolean}} Task */
 
-const defaultDeployWaitMs = 600000;
-const unknownAdvice = "Every worker of a queue needs all of its tasks, so deploy the task or give it a separate queue";
-const unknownDelayMs = 10007; // the node recognizes an unknown task by this exact delay
+const unknownDelayMs = 10009; // the node recognizes an unknown task by this exact delay
 const unknownWarnMs = 60000;
-const unknownMax = 1000; // maximum number of remembered task names
 const startupMs = 60000; // a thread or process has at least this long to load a handler module that has a time limit
 const uncaughtMs = 10000; // a handler has this long to finish after an uncaught exception
 
@@ -83,17 +80,15 @@ export async function callHandler(worker, {handler, asProcess, discardOn}, args,
 export class Slots {
   /**
    * @param {import("./pool.js").Pool} pool
-   * @param {{concurrency: number, deployWaitMs?: number, does: (name: string, queue: string) => Task | undefined, ended: Function}} options
-   *   Jobs with an unknown task name are snoozed for `deployWaitMs`, and then failed. ended(job, end) receives each attempt's End.
+   * @param {{concurrency: number, does: (name: string, queue: string) => Task | undefined, ended: Function}} options
+   *   ended(job, end) receives each attempt's End.
    */
-  constructor(pool, {concurrency, deployWaitMs = defaultDeployWaitMs, does, ended}) {
+  constructor(pool, {concurrency, does, ended}) {
     this.pool = pool;
     this.free = this.concurrency = concurrency;
-    this.deployWaitMs = deployWaitMs;
     this.does = does;
     this.ended = ended;
     /** @type {Set<Lease>} */ this.overdue = new Set(); // the held jobs that have passed their time limit
-    /** @type {Map<string, number>} */ this.unknown = new Map(); // by task name: when the unknown task was first seen
   }
 
   /** Ends the lease of a job that has not started. */
@@ -200,14 +195,9 @@ export class Slots {
     });
   }
 
-  /** Returns the outcome for a job without a handler. During a deploy a newer worker may have one, so the job is snoozed at first. */
+  /** Returns the outcome for a job without a handler, which another worker may have. */
   _unknown(/** @type {{id: string, worker: string}} */ {id, worker}) {
-    const since = this.unknown.get(worker) || now();
-    if (this.unknown.size >= unknownMax) this.unknown.clear();
-    this.unknown.set(worker, since);
-    const [waits, minutes] = [now() < since + this.deployWaitMs, Math.floor(this.deployWaitMs / 60000)];
-    this.pool.warn(`no handler for task ${worker}`, `${waits ? "requeuing" : "failing"} job ${id}. ${unknownAdvice}`, unknownWarnMs);
-    if (waits) return ["snooze", {delay_ms: unknownDelayMs}];
-    return ["fail", {reason: `this worker has had no handler for ${worker}${minutes > 1 ? ` for ${minutes} minutes` : ""}`}];
+    this.pool.warn(`no handler for task ${worker}`, `requeuing job ${id}`, unknownWarnMs);
+    return ["snooze", {delay_ms: unknownDelayMs}];
   }
 }

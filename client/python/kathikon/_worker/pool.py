@@ -18,6 +18,7 @@ from .._base.retries import PAUSE, PAUSE_MAX, is_transient
 from .._base.secret import LastGood
 from .._handler.outcome import Outcome
 from .._producer.job import new_id
+from .._producer.task import tasks
 from .._transport.transport import JSON, Transport
 from .claimer import Claimer
 from .held import ClaimedJob
@@ -35,6 +36,7 @@ HEARTBEAT_MAX = 20.0  # maximum heartbeat interval
 REJECTED_MAX = 60.0  # a standalone worker exits after its only cluster has rejected it for this long
 CLOSE_TIMEOUT = 1.0  # timeout for closing the session at shutdown
 CHECK_INTERVAL = 0.5  # between checks for expired leases; less than the time that a newly started job has left
+DECLARE_INTERVAL = 1.0  # between checks for new tasks
 ASK_INTERVAL = 0.1  # between questions to the watchdog about a lease that seems to have expired
 UNANSWERED_MAX = 50  # a watchdog that ignores this many questions renews no leases either
 
@@ -57,6 +59,7 @@ class Pool:
         self.released: set[str] = set()  # the ids of the jobs that were released during the shutdown
         self.session: str | None = None
         self.is_open = self._quiet = self._served = False
+        self._declared: set[str] | None = None  # the tasks that the cluster has stored for the session
         self._unanswered = 0  # questions to the watchdog
         self._rejected_at: float | None = None
         self._heartbeat_interval = HEARTBEAT_MAX
@@ -71,6 +74,7 @@ class Pool:
         where = f" at {origin.nodes[0]}" if origin.is_named else ""
         log.info("serving queues %s%s with concurrency %d%s", ", ".join(queues), where, concurrency, rule if queues[1:] else "")
         self.spawn(self.forever(self._dispatch))
+        self.spawn(self.forever(self._declare_again))
         self.spawn(self.forever(lambda: asyncio.sleep(self._check_leases(time.monotonic()))))
 
     def quiet(self) -> None:
@@ -93,6 +97,19 @@ class Pool:
                 log.warning("cannot close the session; the watchdog will keep trying for a minute: %s", error)
         self.sync_watchdog()
         self.slots.threads.close()
+
+    async def _open(self) -> None:
+        """Open or renew the session, and declare the tasks, so that its claims skip the jobs of other tasks."""
+        session, names = self.session, set(tasks)
+        opened = await self.request("PUT", f"/v1/sessions/{session}", {**self._engine.identity, "tasks": list(names)}, headers=process_header.get())
+        if session == self.session:
+            self._declared = names if "tasks" in opened else None
+
+    async def _declare_again(self) -> None:
+        """Declare the tasks that were defined after the start, or that the cluster could not store before."""
+        await asyncio.sleep(DECLARE_INTERVAL if self._declared is not None or not self.is_open else self._heartbeat_interval)
+        if self.is_open and not self.is_paused() and self._declared != tasks.keys():
+            await self._open()
 
     # ---- Error handling ----
 
@@ -143,7 +160,7 @@ class Pool:
         """Start a claim in the background if one is due, and otherwise wait for a change."""
         if not self.is_open:
             self.session = self.session or new_id()
-            await self.request("PUT", f"/v1/sessions/{self.session}", self._engine.identity, headers=process_header.get())
+            await self._open()
             self.is_open, self.plan = True, self._engine.assign(self._index, self.plan)
             self.sync_watchdog()
             self._engine.has_connected.set()

@@ -124,7 +124,7 @@ class Slots:
         elif held.unreadable is not None:
             self._finish(held, self.unsupported.outcome(held.unreadable))
         elif task is None:
-            self._finish(held, self.unsupported.unknown_task(attempt.worker, sorted(tasks)))
+            self._finish(held, self.unsupported.unknown_task(attempt.worker))
         else:
             if task.manner.process and task.manner.time_limit is not None:
                 attempt._on_started = partial(self._restart_limit, held, task, task.manner.time_limit)

@@ -47,6 +47,9 @@ module Kathikon
       def included(owner) = owner.extend(Definition)
       def find(attempt) = names[attempt.worker] || adapter&.find(attempt)
 
+      # Returns the names that a worker declares. Active Job loads its classes lazily, so its worker declares none, and takes all.
+      def declared = adapter ? [] : names.keys
+
       # Returns a [queue, client] pair for each queue of each task. Internal to the package.
       def routes = names.values.flat_map { |task| task.routes.to_a }
 

@@ -16,6 +16,7 @@ module Kathikon
     REJECTION_LIMIT = 60.0 # a standalone worker exits after its only cluster has rejected it for this long
     CLEANUP = 2.0 # final part of the grace period, after handlers are asked to stop
     EXIT_TIMEOUT = 1.0 # how long to wait for the cluster at exit
+    DECLARE_INTERVAL = 1.0 # between checks for new tasks
     TICK = 0.5 # interval of progress updates, and the time that handlers get in a forced shutdown
 
     attr_reader :engine, :transport, :warnings, :lock, :claimer, :leases, :slots, :reporter, :session, :stopping, :ended
@@ -36,7 +37,7 @@ module Kathikon
       cluster = "from #{@transport.settings.nodes.join(",")}" unless @plan.client.equal?(@worker.client)
       queues = @claimer.queues
       log(:info, ["serving queues #{queues.to_a.join(", ")} with concurrency #{@plan.concurrency}", *queues.rule, *cluster].join(", "))
-      steps = %i[open_session flush_progress release_stale check_leases].map { |name| method(name) } +
+      steps = %i[open_session declare_again flush_progress release_stale check_leases].map { |name| method(name) } +
               ([-> { @claimer.claim }] * @claimer.thread_count) + ([-> { @reporter.send_outcomes }] * Reporter::SENDERS)
       # The threads inherit this mask, which also defers a Cut that arrives before they begin to run.
       loops = Thread.handle_interrupt(Claimer::Cut => :never) { steps.map { |step| Thread.new { @engine.forever(method(:handle_error), step) } } }
@@ -133,7 +134,7 @@ module Kathikon
     # Opens a session, and returns once it has expired.
     def open_session
       session = @session ||= NewJob.new_id
-      @transport.call("PUT", "/v1/sessions/#{session}", @identity, headers: { "Kathikon-Process" => Kathikon.process_id }, timeout: request_timeout)
+      declare(session)
       taken = @engine.assign(@plan)
       change do
         @claimer.give_up(taken)
@@ -141,6 +142,21 @@ module Kathikon
       end
       wait { !@is_open }
       sleep(Retries::PAUSE)
+    end
+
+    # Opens or renews the session, and declares the tasks, so that its claims skip the jobs of other tasks.
+    def declare(session)
+      tasks = Task.declared
+      opened = @transport.call("PUT", "/v1/sessions/#{session}", { **@identity, tasks: tasks },
+                               headers: { "Kathikon-Process" => Kathikon.process_id }, timeout: request_timeout)
+      @declared = (tasks if opened["tasks"]) if session == @session
+    end
+
+    # Declares the tasks that were defined after the start, or that the cluster could not store before.
+    def declare_again
+      sleep(@is_open && !@declared ? @every : DECLARE_INTERVAL)
+      session = @lock.synchronize { @session if may_claim? }
+      declare(session) if session && @declared != Task.declared
     end
 
     def lose_session

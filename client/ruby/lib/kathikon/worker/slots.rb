@@ -11,8 +11,7 @@ module Kathikon
   # Runs the handlers of a pool's jobs with their hooks and time limits, and passes each outcome to the pool, whose lock guards
   # the slots. All durations are in seconds.
   class Slots
-    UNKNOWN_ADVICE = "Every worker of a queue needs all of its tasks, so deploy the task or give it a separate queue"
-    UNKNOWN_SNOOZE_MS = 10_007 # the node recognizes an unknown task by this exact snooze time
+    UNKNOWN_TASK_MS, UNFIT_ARGUMENTS_MS = 10_009, 10_007 # the node recognizes a snooze of exactly this length
     OVERTIME = 30.0 # how long a job keeps its lease while its handler runs on after the time limit
     CHECK_INTERVAL = 0.5 # between checks on such a handler
     NOT_RUN = Endings.failed("the around callback did not run the job").freeze
@@ -153,17 +152,17 @@ module Kathikon
     end
 
     # Returns the outcome for a job that has no handler, or whose arguments have the given `problem`.
-    # During a deploy, new jobs can arrive before the workers that handle them, so such jobs are
-    # snoozed at first.
+    # During a deploy, new jobs can arrive before the workers that handle them, so such jobs are snoozed.
     def unknown_task(name, problem = nil)
+      unless problem
+        @pool.warnings.log(name, 60, "no handler for task #{name.inspect}. Requeuing its jobs for another worker")
+        return ["snooze", { delay_ms: UNKNOWN_TASK_MS }]
+      end
       @unknown.clear if @unknown.size >= 1000
-      why = "task #{name.inspect}: #{problem}" if problem
-      why ||= "unknown task #{name.inspect}#{Task.names.keys.sort.join(", ").sub(/\A(?=.)/, "; this worker has: ")}"
-      @pool.warnings.log([:advice, name], 60, "no handler for task #{name.inspect}. #{UNKNOWN_ADVICE}") unless problem
-      since = @unknown[[name, problem]] ||= Kathikon.now
+      why, since = "task #{name.inspect}: #{problem}", (@unknown[[name, problem]] ||= Kathikon.now)
       return Endings.failed(why) if Kathikon.now >= since + @worker.deploy_wait
       @pool.warnings.log(name, 60, "#{why}. Requeuing its jobs for another worker")
-      ["snooze", { delay_ms: UNKNOWN_SNOOZE_MS }]
+      ["snooze", { delay_ms: UNFIT_ARGUMENTS_MS }]
     end
 
     # Returns the handler's outcome and the exception that overrides it, if any. The handler's
