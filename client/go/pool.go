@@ -43,11 +43,12 @@ type pool struct {
 	slots         slots
 	session       string               // empty if no session is open
 	released      map[string]bool      // the ids of the jobs that the shutdown requeues
-	since         map[string]time.Time // timestamps by kind of problem or unknown task name
+	since         map[string]time.Time // timestamps by kind of problem
 	lastHeartbeat time.Time            // when the last successful heartbeat was sent
 	lostClaim     time.Time            // when a claim was closed without its jobs
 	control       string               // the latest control request
 	quiet         bool                 // claim no more jobs, but let running jobs continue
+	isDeclared    bool                 // the cluster has stored the session's tasks
 	stopping      bool
 	forced        bool // skip the grace period
 	err           error
@@ -110,6 +111,7 @@ func (p *pool) run() error {
 		go p.claimer.loop()
 	}
 	go p.forever(p.heartbeat)
+	go p.forever(p.declareAgain)
 	go p.forever(p.checkLeases)
 	p.mu.Lock()
 	p.until(noTimeout, func() bool { return p.stopping })
@@ -212,14 +214,39 @@ func (p *pool) warnEvery(what string, interval time.Duration, err error) bool {
 	return isDue
 }
 
-// open creates a session.
-func (p *pool) open() error {
+// declare opens or renews a session, and declares the tasks, so that its claims skip the jobs of other tasks.
+func (p *pool) declare(session string) error {
 	host, _ := os.Hostname()
-	id, identity := newID(), fields{"name": truncate(p.Name, 64), "host": truncate(host, 64), "pid": os.Getpid()}
+	tasks := make([]string, 0, len(p.handlers))
+	for key := range p.handlers {
+		tasks = append(tasks, key.name)
+	}
+	identity := fields{"name": truncate(p.Name, 64), "host": truncate(host, 64), "pid": os.Getpid(), "tasks": tasks}
 	if p.environment.sessionMS != 0 {
 		identity["ttl_ms"] = p.environment.sessionMS
 	}
-	err := p.client.call(p.lifetime, request{method: http.MethodPut, path: "/v1/sessions/" + id, body: identity, process: processID}, nil)
+	var response struct{ Tasks *int }
+	err := p.client.call(p.lifetime, request{method: http.MethodPut, path: "/v1/sessions/" + session, body: identity, process: processID}, &response)
+	p.set(func() { p.isDeclared = response.Tasks != nil })
+	return err
+}
+
+// declareAgain repeats a declaration that the cluster could not store.
+func (p *pool) declareAgain() error {
+	sleep(p.lifetime, shortest(maxHeartbeatInterval, p.environment.sessionLifetime()/3))
+	p.mu.Lock()
+	session, isDue := p.session, p.session != "" && !p.isDeclared && !p.quiet
+	p.mu.Unlock()
+	if !isDue {
+		return nil
+	}
+	return p.declare(session)
+}
+
+// open creates a session.
+func (p *pool) open() error {
+	id := newID()
+	err := p.declare(id)
 	if err == nil {
 		p.set(func() {
 			p.session, p.lastHeartbeat = id, time.Now()

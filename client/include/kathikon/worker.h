@@ -77,9 +77,8 @@ KTH_API KTH_MUST enum kth_status kth_worker_open(const struct kth_worker_options
  * that is still running the handler. The job keeps its lease until the handler returns, for at most
  * 30 s, so that the job's retry and its ordered group do not overlap with the handler.
  *
- * A job without a handler is requeued with a 10 s delay, because another worker may have a handler
- * for it. Such jobs start to fail 10 minutes after this worker first saw their task name. The
- * environment variable KATHIKON_DEPLOY_WAIT_MS changes that time, from 0 to 86,400,000.
+ * Without a fallback handler, the worker claims only the tasks that it has registered. If it still
+ * gets another task's job, such as a grouped one, it requeues the job without using an attempt.
  *
  * Returns KTH_ERR_EXISTS if @name already has a handler, KTH_ERR_LIMIT if there are already 64
  * handlers, or KTH_ERR_INVALID if @name is empty or longer than 255 bytes. */

@@ -24,6 +24,7 @@ defmodule Kathikon.Pool do
   @best_effort_ms 2000
 
   # - opened: the cluster has confirmed the session
+  # - declared: the cluster has stored the session's tasks
   # - lasts: keep running even if the cluster rejects the worker
   # - exit_reason: set when the worker should exit
   # - tasks: the linked processes, by purpose
@@ -38,7 +39,7 @@ defmodule Kathikon.Pool do
   defstruct [:client, :who, :queues, :concurrency, :grace_ms, :lasts, :session, :route, :stopping, :engine, :servers] ++
               [:heartbeat_timer, :exit_reason, :claimer, :slots, :optional, exclusive: [], refused_at: :first] ++
               [leases: %Leases{}, reporter: %Reporter{}, trouble: %Trouble{}, tasks: %{}, progress: %{}] ++
-              [released: [], opened: false, step_due: false, quiet: false]
+              [released: [], opened: false, declared: false, step_due: false, quiet: false]
 
   def start_link(options), do: GenServer.start_link(__MODULE__, [engine: self()] ++ options)
 
@@ -169,14 +170,16 @@ defmodule Kathikon.Pool do
 
   # ---- Results of the linked processes ----
 
-  defp done(:open, {:ok, _}, s) do
+  defp done(:open, {:ok, response}, s) do
     # The watchdog needs the cluster's id, which the first response has just supplied.
     if not s.quiet, do: Watchdog.on_crash(s.client, s.session, :fail)
     send(s.engine, :opened)
     queues = Enum.filter(s.queues, &(&1 not in s.exclusive or Plan.assign(s.servers, s.client, &1)))
     s = if queues == [] and s.queues != [], do: go_quiet(s), else: %{s | queues: queues}
-    heartbeat_after(%{s | opened: true}, now())
+    heartbeat_after(%{s | opened: true, declared: response["tasks"] != nil}, now())
   end
+
+  defp done(:declare, result, s), do: %{s | declared: match?({:ok, %{"tasks" => _}}, result)}
 
   defp done({:claim, number}, {:ok, jobs, sent}, s) do
     {ordinary, claimer} = Claimer.finish(s.claimer, number, jobs)
@@ -193,7 +196,7 @@ defmodule Kathikon.Pool do
     if response["wish"] == "quiet" and not s.quiet, do: send(s.engine, :quiet)
     s = if response["wish"] == "stop", do: %{s | exit_reason: s.exit_reason || :normal}, else: s
     # A quiet worker sends no claim that could show that the cluster accepts it again.
-    s = if s.quiet, do: %{s | refused_at: nil}, else: s
+    s = if s.quiet, do: %{s | refused_at: nil}, else: declare_again(s)
     s.leases |> Leases.heartbeat(jobs, sent, s.claimer.claims) |> carry_out(s) |> heartbeat_after(sent)
   end
 
@@ -261,13 +264,19 @@ defmodule Kathikon.Pool do
 
   defp open(s) do
     Watchdog.on_crash(s.client, s.session, :fail)
-    {client, path, who} = {s.client, "/v1/sessions/#{s.session}", s.who}
-    options = [headers: [{"Kathikon-Process", Nodes.get({:process})}]]
-
-    start(s, :open, fn ->
-      with {:ok, _} = opened <- Transport.call(client, "PUT", path, who, options), :ok <- Watchdog.ready(), do: opened
-    end)
+    declare = declaration(s)
+    start(s, :open, fn -> with {:ok, _} = opened <- declare.(), :ok <- Watchdog.ready(), do: opened end)
   end
+
+  # Returns a function that opens or renews the session, and declares the tasks that its claims may take.
+  defp declaration(%{client: client, session: session, who: who}) do
+    options = [headers: [{"Kathikon-Process", Nodes.get({:process})}]]
+    fn -> Transport.call(client, "PUT", "/v1/sessions/#{session}", who, options) end
+  end
+
+  # Repeats a declaration that the cluster could not store.
+  defp declare_again(s) when s.declared or is_map_key(s.tasks, :declare), do: s
+  defp declare_again(s), do: start(s, :declare, declaration(s))
 
   defp reset_session(s) do
     # Ignore pending claims and heartbeats from the lost session.

@@ -20,7 +20,7 @@ defmodule Kathikon.Settings do
     by_name = workers |> check!(:workers, "a list of modules", &Enumerable.impl_for/1) |> Enum.reduce(%{}, &add!/2)
     {:ok, host} = :inet.gethostname()
     [name, host] = Enum.map([options[:name], host], &JSON.valid("#{&1}", 64))
-    who = %{name: name, host: host, pid: String.to_integer(System.pid())}
+    who = %{name: name, host: host, pid: String.to_integer(System.pid()), tasks: Map.keys(by_name)}
 
     [
       pools: Plan.plan!(options),

@@ -4,7 +4,8 @@ defmodule Kathikon.Slots do
   # each handler, with its time limit and hooks.
   alias Kathikon.{Attempt, Outcome, Trouble}
 
-  @advice "Every worker of a queue needs all of its tasks, so deploy the task or give it a separate queue"
+  # The node recognizes a missing handler by this exact delay.
+  @unknown_task_ms 10_009
 
   # - workers: the handlers' modules by task name
   # - overdue: the lease tokens of the jobs that have passed their time limit, and so have no slot
@@ -23,14 +24,8 @@ defmodule Kathikon.Slots do
         {:run, fn -> Attempt.run(module, job, around, trace) end, %{slots | free: slots.free - 1}}
 
       true ->
-        minutes = div(trouble.deploy_wait_ms, 60_000)
-        action = if trouble.deploy_wait_ms == 0, do: "failing", else: "requeuing"
-
-        trouble =
-          Trouble.warn(trouble, "no handler for task #{name}", "#{action} its jobs. #{@advice}", 60_000, :warning)
-
-        why = "this worker has had no handler for #{name}#{if minutes > 1, do: " for #{minutes} minutes"}"
-        Trouble.pass_on(trouble, {:task, name}, why)
+        trouble = Trouble.warn(trouble, "no handler for task #{name}", "requeuing its jobs", 60_000, :warning)
+        {{:snooze, %{delay_ms: @unknown_task_ms}}, trouble}
     end
   end
 

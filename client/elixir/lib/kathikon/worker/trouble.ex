@@ -6,12 +6,12 @@ defmodule Kathikon.Trouble do
   alias Kathikon.{Attempt, Outcome}
   import Kathikon.Transport, only: [now: 0]
 
-  # The node recognizes an unknown task by this exact delay.
+  # The node recognizes unfit arguments by this exact delay.
   @pass_on_ms 10_007
   @subjects_max 1000
 
   # - warned: when each subject was last logged
-  # - first_seen: when each unknown task name, or undecodable job, was first seen
+  # - first_seen: when each undecodable job was first seen
   # - deploy_wait_ms: how long such jobs are passed on before they fail
   defstruct warned: %{}, first_seen: %{}, deploy_wait_ms: 600_000
   @type t() :: %__MODULE__{}
