@@ -160,8 +160,10 @@ defmodule InsertTest do
     assert_received {{:ok, %{outcome: :new}}, {:ok, %{new: 2}}}
     assert {:ok, batch} = Kathikon.batch(options, fill.(4))
     assert_received {{:ok, %{outcome: :exists}}, {:ok, %{new: 2, exists: 2}}}
-    assert {:ok, ^batch} = Kathikon.batch(options, fill.(5))
-    assert_received {{:ok, %{outcome: :exists}}, {:ok, %{new: 0, exists: 5}}}
+    assert {:ok, ^batch} = Kathikon.batch(options, fill.(4))
+    assert_received {{:ok, %{outcome: :exists}}, {:ok, %{new: 0, exists: 4}}}
+    late = &Kathikon.insert(MyWorker, %{}, queue: :keyed, batch: &1, key: "late")
+    assert_raise Error, ~r/was closed without/, fn -> Kathikon.batch(options, late) end
 
     assert {:ok, %{"state" => "closed", "members" => 6, "need" => 2, "job_id" => callback}} =
              Kathikon.request("GET", "/v1/batches/#{batch}")

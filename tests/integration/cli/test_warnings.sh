@@ -35,7 +35,8 @@ token=$("$kathikon" user set producer enqueue:default 2>err) || fail "$(cat err)
 printf '{"worker":"%s"}\n' a >short
 printf '{"worker":"%s"}\n' a b c >long
 KATHIKON_TOKEN=$token warns '1 new' batch enqueue short --key import
-KATHIKON_TOKEN=$token warns 'only 1 of these 3 jobs' batch enqueue long --key import
+KATHIKON_TOKEN=$token "$kathikon" batch enqueue long --key import >out 2>err && fail 'the closed batch accepts more jobs'
+expect_text err 'line 2: the batch was closed without this job'
 passed 'a user who may only enqueue learns that a closed batch lacks jobs'
 
 if [ "${build##*/}" != release ]; then

@@ -31,6 +31,10 @@ func testKeyedBatch(t *testing.T, client *kathikon.Client) {
 			}
 			made, err := batch.EnqueueMany(ctx, []kathikon.NewJob{task.Job(1), task.Job(2, kathikon.Options{Key: "own key"}), {Task: "other"}})
 			outcomes = append(outcomes, fmt.Sprint(made.New, made.Exists, len(made.IDs)))
+			if batch.State != "open" {
+				_, late := batch.Enqueue(ctx, task.Job(3))
+				expect(t, "true", errors.Is(late, kathikon.ErrConflict))
+			}
 			return err
 		})
 	}

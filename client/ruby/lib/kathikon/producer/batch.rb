@@ -128,7 +128,8 @@ module Kathikon
       jobs.each_with_index do |job, at|
         key = job.options[:unique] && [job.worker, job.options[:unique]]
         if missing.include?(at) && !@unique_keys[key] && @lock.synchronize { @unknown += 1 } > removed
-          raise Conflict.new("batch #{@id} was closed without job #{job.id} (#{job.worker}); enqueue it with another batch key", type: "state", status: 409)
+          message = "batch #{@id} was closed without job #{job.id} (#{job.worker}); enqueue it with another batch key"
+          raise Conflict.new(message, type: "state", status: 409)
         end
         @unique_keys[key] = true if key
       end
