@@ -359,9 +359,12 @@ static void record_failed_attempt(struct call_engine *calls, struct call *call,
 /* Resends @call in an earlier version if the cluster has rejected that of feature level 10. */
 static bool downgrade(struct call_engine *calls, struct call *call, uint64_t now_ms)
 {
-    if (!command_want_occurrences(&call->command, false)) return false;
-    call->is_downgraded = true;
-    calls->downgraded_until_ms = now_ms + DOWNGRADE_MS;
+    if (command_want_occurrences(&call->command, false)) {
+        call->is_downgraded = true;
+        calls->downgraded_until_ms = now_ms + DOWNGRADE_MS;
+    } else if (!command_simplify_snooze(&call->command)) {
+        return false;
+    }
     open_calls_return(&calls->open, call, now_ms);
     return true;
 }
@@ -373,7 +376,6 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     bool move = false;          /* Try another node. */
     bool maybe_applied = false; /* The call may have taken effect. */
     bool pause = true;
-    if (error->status == KTH_ERR_VERSION && downgrade(calls, call, now_ms)) return;
     switch (error->status) {
     case KTH_ERR_NOT_LEADER:
         move = true;
@@ -403,14 +405,6 @@ static void on_call_error(struct call_engine *calls, struct call *call,
         /* A node that knows no leader may be partitioned. */
         move = error->leader_id == 0 && has_other_node(calls);
         break;
-    case KTH_ERR_VERSION:
-        /* An outcome is never rejected for what an older cluster cannot store. */
-        if (command_simplify_snooze(&call->command)) {
-            open_calls_return(&calls->open, call, now_ms);
-        } else {
-            finish_rejected(calls, call, error->status, error->text);
-        }
-        return;
     case KTH_OK:
     case KTH_ERR_BUSY:
     case KTH_ERR_LIMIT:
@@ -423,6 +417,7 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     case KTH_ERR_STATE:
     case KTH_ERR_EXECUTING:
     case KTH_ERR_NOSPACE:
+    case KTH_ERR_VERSION:
     case KTH_ERR_TOO_LARGE:
     case KTH_ERR_MISUSE:
     case KTH_ERR_CORRUPT:
@@ -505,7 +500,7 @@ static void handle_event(struct call_engine *calls, const struct protocol_event 
         if (call == NULL) break;
         if (is_permanent_error(calls, &event->error)) {
             finish_rejected(calls, call, event->error.status, event->error.text);
-        } else {
+        } else if (event->error.status != KTH_ERR_VERSION || !downgrade(calls, call, now_ms)) {
             on_call_error(calls, call, &event->error, now_ms);
         }
         break;
