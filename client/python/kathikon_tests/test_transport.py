@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
-from kathikon import Client, Conflict, Full, Invalid, NewJob, OutcomeUnknown, Refused, Unavailable
+from kathikon import Client, Conflict, Full, Invalid, NewJob, NotFound, OutcomeUnknown, Refused, Unavailable
 from kathikon._base.secret import Secret
 from kathikon._base.settings import Node, Settings
 from kathikon._transport.connections import Blocking, patched_sleep
@@ -249,13 +249,17 @@ class BlockingTest(Case):
                 self.assertEqual(first.requests[0][1], second.requests[0][1])
 
     def test_what_no_node_has_said_is_no_answer(self):
-        for page in ((200, "back soon"), (302, ""), (404, "no such page"), (404, {"type": "about:blank"}), (500, "oh"), (502, "bad gateway")):
+        for page in ((200, "back soon"), (302, ""), (404, "no such page"), (404, {"type": "not_found"}), (500, "oh"), (502, "bad gateway")):
             with self.subTest(page):
                 first, second = MadeUpNode(page), MadeUpNode((200, {"here": 2}))
                 self.assertEqual(self.call(self.nodes(first, second), "POST", "/v1/jobs", {"a": 1}), {"here": 2})
                 self.assertEqual(first.requests[0][1], second.requests[0][1])
         with self.assertRaisesRegex(OutcomeUnknown, r"HTTP status 502 \(X\) did not come from a node"):
             self.call(hurried(self.nodes(MadeUpNode(*[(502, "bad gateway")] * 50))), "POST", "/v1/jobs", {})
+
+    def test_a_404_to_a_head_request_needs_no_body(self):
+        with self.assertRaises(NotFound):
+            self.call(self.nodes(MadeUpNode((404, {"type": "urn:kathikon:not_found"}))), "HEAD", "/v1/jobs/1")
 
     def test_silence_does_not_hide_what_an_earlier_try_heard(self):
         node = MadeUpNode((503, {"detail": "there is no leader"}), *HANGS)

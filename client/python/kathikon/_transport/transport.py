@@ -102,13 +102,13 @@ class RetryPolicy:
         return pause if now + pause < self.until else None
 
 
-def is_from_node(target: str, response: Response) -> bool:
+def is_from_node(request: Request, response: Response) -> bool:
     """Return whether the response came from a node rather than a proxy. A node responds with JSON, except for backups,
     metrics and health checks. A 404 also needs the node's problem type, because a worker would give up its leases.
     """
-    if response.status == 404 and rejection(response).type != "not_found":
+    if response.status == 404 and request.method != "HEAD" and b"urn:kathikon:" not in response.body:
         return False
-    is_other = not target.startswith("/v1/") or target.startswith("/v1/cluster/backup?")
+    is_other = not request.target.startswith("/v1/") or request.target.startswith("/v1/cluster/backup?")
     return response.is_json() or (response.status < 300 and is_other)
 
 
@@ -379,13 +379,14 @@ class Transport:
             sent["Kathikon-Timeout-Start"] = "body"
         if body is not None and not isinstance(body, bytes):
             body, sent = to_json(body), {**JSON, **sent}
+        request = Request(method, target, sent, body or b"", seconds, upload, watch)
         try:
-            response = await pool.send(node, Request(method, target, sent, body or b"", seconds, upload, watch))
+            response = await pool.send(node, request)
         except Unreached as error:
             if isinstance(error.__cause__, ConnectionRefusedError) and node.client_port is not None:
                 await self._check_client_port(pool, Node(node.host, node.client_port, node.tls))
             raise
-        if not is_from_node(target, response):
+        if not is_from_node(request, response):
             raise Unanswered(f"HTTP status {response.status} ({response.reason}) did not come from a node")
         if response.status != 421:
             self._local.get().probes.heard_at[node] = time.monotonic()
@@ -405,7 +406,7 @@ def _responds(pool: Blocking, node: Node) -> bool:
     """Return whether a node of the client's cluster responds to a probe."""
     request = Request("GET", "/healthz", pool.settings.cluster.headers(), b"", PROBE_TIMEOUT)
     response = now(pool.send(node, request))
-    return is_from_node(request.target, response) and response.status != 421
+    return is_from_node(request, response) and response.status != 421
 
 
 _transports: weakref.WeakSet[Transport] = weakref.WeakSet()
