@@ -1,7 +1,6 @@
 """Sends and retries a pool's claims, and chooses their sizes and poll times. Durations are in seconds."""
 from __future__ import annotations
 
-import asyncio
 import time
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -15,7 +14,7 @@ if TYPE_CHECKING:
 
 CLAIM_WAIT = 1.5  # a claim's long-poll time. The response may take as long again, so a hung node delays a claim by 3 s
 EXTRA_WAIT = 0.5  # the long-poll time while other claims are open, because a node limits its long polls
-UNDECODABLE_PAUSE = 1.0  # between claims while no response can be decoded, so that the worker does not lease a whole queue
+RECOVERY_HEARTBEATS = 8  # after an undecodable claim, no claim starts until this many heartbeats have looked for its jobs
 CLAIM_JOBS_MAX = 1000  # the cluster's limit on the jobs in one claim
 SESSION_JOBS_MAX = 4096  # the cluster's limit on the jobs that one session holds
 HELD_FACTOR = 4  # a pool holds at most this many times its concurrency and prefetch limit, counting unconfirmed outcomes
@@ -29,15 +28,20 @@ class Claimer:
         self._pool, self._prefetch = pool, pool.slots.prefetch
         self._held_max = min(HELD_FACTOR * (pool.plan.concurrency + prefetch), SESSION_JOBS_MAX)
         self._wait = CLAIM_WAIT  # at most half of the shortest lease so far, because a lease is counted from the start of its poll
-        self._is_resting = False
+        self.recovery = 0  # how many of the RECOVERY_HEARTBEATS remain
 
     def begin(self) -> bool:
         """Start a claim in the background if there is room for its jobs, and return whether there was."""
         room = min(self._held_max - len(self._pool.leases.held) - self.claims.reserved, CLAIM_JOBS_MAX)
         free = min(self._pool.slots.free() - self.claims.reserved, room)
-        if is_due := free > 0 and self.claims.can_begin() and not self._is_resting:
+        if is_due := free > 0 and self.claims.can_begin() and not self.recovery:
             self._send(self.claims.begin(free, min(self._prefetch.extra(), room - free)))
         return is_due
+
+    def on_heartbeat(self) -> None:
+        if self.recovery:
+            self.recovery -= 1
+            self._pool.changed.set()
 
     def resend(self) -> None:
         for claim in self._interrupt():
@@ -80,7 +84,7 @@ class Claimer:
             raise
         except Exception as error:  # the decoder can raise any exception
             if claim.wants_text:
-                await self._give_up(claim, error)
+                self._give_up(claim, error)
             claim.wants_text = True
             return False
         if claim in self.claims.open:
@@ -100,12 +104,10 @@ class Claimer:
             log.warning("not serving the queue %s at %s, because the client lacks the claim permission; if that queue has jobs, "
                         "grant the permission and restart the worker", name, plan.client.transport.settings.nodes[0])
 
-    async def _give_up(self, claim: Claim, error: Exception) -> None:
-        """Close a claim whose response cannot be decoded. Heartbeats then release its jobs as untracked."""
+    def _give_up(self, claim: Claim, error: Exception) -> None:
+        """Close a claim whose response cannot be decoded. Quick heartbeats then release its jobs before their leases expire."""
         log.error("cannot decode the response to a claim: %s", error)
         self._pool.slots.report_error(error)
         self.claims.finish(claim, 0)
-        self._is_resting = True
-        await asyncio.sleep(UNDECODABLE_PAUSE)
-        self._is_resting = False
-        self._pool.changed.set()
+        self.recovery = RECOVERY_HEARTBEATS
+        self._pool.sync_watchdog()

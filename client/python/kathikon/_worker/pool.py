@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 
 REQUEST_TIMEOUT = 4.0  # timeout per node for a retried claim and for all other requests
 HEARTBEAT_MAX = 20.0  # maximum heartbeat interval
+HEARTBEAT_RECOVERY = 0.25  # their interval while they look for the jobs of an undecodable claim
 REJECTED_MAX = 60.0  # a standalone worker exits after its only cluster has rejected it for this long
 CLOSE_TIMEOUT = 1.0  # timeout for closing the session at shutdown
 CHECK_INTERVAL = 0.5  # between checks for expired leases; less than the time that a newly started job has left
@@ -261,6 +262,7 @@ class Pool:
             claims, listed = self._claimer.claims, {job["token"]: job["cancel_requested"] for job in message["jobs"]}
             actions = self.leases.heartbeat(message["at"], listed, claims.last, claims.oldest_open())
             self._act(actions, "the lease expired", {job["token"]: job["id"] for job in message["jobs"]})
+            self._claimer.on_heartbeat()
             self._engine.apply_control(message["wish"])
         elif "trouble" in message:
             self._warn("cluster", 5, "heartbeat failed: %s", message["trouble"])
@@ -269,7 +271,8 @@ class Pool:
 
     def sync_watchdog(self) -> None:
         """Send the pool's full state to the watchdog, so that no message depends on an earlier one."""
-        self._heartbeat_interval = min([HEARTBEAT_MAX, self._engine.ttl_ms / 1000 / 3, *(held.lease / 3 for held in self.leases.held.values())])
+        longest = HEARTBEAT_RECOVERY if self._claimer.recovery else HEARTBEAT_MAX
+        self._heartbeat_interval = min([longest, self._engine.ttl_ms / 1000 / 3, *(held.lease / 3 for held in self.leases.held.values())])
         self._engine.watchdog.send({
             "pool": self._index,
             "session": self.session if self.is_open else None,

@@ -10,7 +10,7 @@ module Kathikon
   class Claimer
     CLAIM_WAIT = 1.5 # a claim's long-poll time; the response may take as long again, so a hung node delays a claim by 3 s
     EXTRA_WAIT = 0.5 # the long-poll time while other claims are open, because a node limits its long polls
-    RECOVERY = 2.0 # the pause after an undecodable claim, in which heartbeats find its jobs
+    RECOVERY_HEARTBEATS = 8 # after an undecodable claim, no claim starts until this many heartbeats have looked for its jobs
     CLAIM_MAX, LEASES_MAX = 1000, 4096 # the cluster's limits on the jobs of one claim and of one session
     HELD_FACTOR = 4 # a pool holds at most this many times its concurrency and prefetch limit, counting unconfirmed outcomes
 
@@ -19,7 +19,7 @@ module Kathikon
     attr_reader :claims, :queues, :thread_count, :claimable # the threads wait for `claimable`
 
     def initialize(worker, pool, plan)
-      @pool, @client, @lock, @claimable = pool, plan.client, pool.lock, pool.lock.new_cond
+      @pool, @client, @lock, @claimable, @recovery = pool, plan.client, pool.lock, pool.lock.new_cond, 0
       @queues = ClaimQueues.new(plan.queues, plan.optional_queues, equal_weights: worker.equal_weights, order: worker.queues)
       @is_optional = plan.queues.empty? && worker.plans.any? { |other| other.queues.any? } # the worker is useful without this pool
       @claims = Claims.new(@thread_count = plan.concurrency.clamp(1, Claims::OPEN_MAX))
@@ -46,7 +46,8 @@ module Kathikon
     def wake = @lock.synchronize { @claimable.signal }
     def resend = @lock.synchronize { @claims.open.each { |claim| claim.thread.raise(Cut) } }
     def full? = @held.size + @claims.reserved >= @held_max
-    def recovering? = @recovered_at && Kathikon.now < @recovered_at
+    def recovering? = @recovery.positive?
+    def note_heartbeat = @lock.synchronize { @recovery -= 1 if recovering? }
 
     # Leaves these queues to another pool.
     def give_up(queues)
@@ -107,7 +108,7 @@ module Kathikon
     # Returns no jobs for a claim that is undecodable even as text. The heartbeats then find and release its jobs.
     def abandon(error)
       Kathikon.log(:error, "cannot decode the response to a claim, so its jobs will be requeued: #{error.message}")
-      @recovered_at = Kathikon.now + RECOVERY
+      @lock.synchronize { @recovery = RECOVERY_HEARTBEATS }
       @pool.retune_heartbeats
       @pool.engine.notify_error(error)
       []

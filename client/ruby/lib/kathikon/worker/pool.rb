@@ -100,6 +100,7 @@ module Kathikon
       return if @ended
       change { @is_watched = true } unless @is_watched
       act { @leases.heartbeat(message["at"], message["jobs"], @claimer.claims) } if message["jobs"]
+      @claimer.note_heartbeat if message["jobs"]
       @warnings.log(:cluster, 5, "heartbeat failed: #{message["trouble"]}") if message["trouble"]
       lose_session if @session && message["over"] == @session
     end
