@@ -65,7 +65,7 @@ class LinkTest(unittest.TestCase):
 
 class WatchdogTest(unittest.TestCase):
     def setUp(self):
-        self.enterContext(mock.patch("kathikon._watchdog.process.RESPONSE_TIMEOUT_MIN", HANG))
+        self.enterContext(mock.patch("kathikon._watchdog.watched_session.RESPONSE_TIMEOUT_MIN", HANG))
         self.node = MadeUpNode(*[(200, {"jobs": JOBS})] * 500)
         self.addCleanup(self.node.stop)
         theirs, self.to = os.pipe()
@@ -153,8 +153,8 @@ class WatchdogTest(unittest.TestCase):
         self.assertEqual(set(self.failed()), {("2", "time limit")})
         self.end()
 
-    @mock.patch("kathikon._watchdog.process.BLOCKED_MAX", 0.1)
-    @mock.patch("kathikon._watchdog.process.BLOCKED_WARN", 0.05)
+    @mock.patch("kathikon._watchdog.watched_session.BLOCKED_MAX", 0.1)
+    @mock.patch("kathikon._watchdog.watched_session.BLOCKED_WARN", 0.05)
     def test_after_long_enough_none_of_its_jobs_moves(self):
         with contextlib.redirect_stderr(io.StringIO()) as said:
             self.tell()

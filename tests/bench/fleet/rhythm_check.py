@@ -23,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "client/python"))
 from kathikon._base import settings
 from kathikon._transport import http1, nearest, connections, transport
-from kathikon._watchdog import process
+from kathikon._watchdog import watched_session
 from kathikon._worker import plan, pool
 
 TRACE_PROGRAM = sys.argv.pop(1)
@@ -110,7 +110,7 @@ def real_requests(faults: str, holds_lease: bool, end_ms: int = END_MS) -> list[
     if holds_lease:
         worker.leases.held["token"] = mock.Mock(lease=30, limit_at=None)
     worker.sync_watchdog()
-    watchdog = process.Renewer(mock.Mock(), 0, NODES, None)
+    watchdog = watched_session.WatchedSession(mock.Mock(), 0, NODES, None)
     watchdog.transport = heartbeats.transport
     with claims.installed():
         while True:

@@ -1,4 +1,4 @@
-"""The program of the watchdog process: process.py and the layers below it, which the worker sends through a pipe.
+"""The program of the watchdog process: process.py and what it imports, which the worker sends through a pipe.
 
 The sources are read when the package is imported. A watchdog that starts after a deploy has replaced or removed the
 package therefore still matches its worker.
@@ -10,7 +10,7 @@ import pkgutil
 import sys
 from typing import Any
 
-from . import process
+from . import process, watched_session
 
 # The command line omits the package's name, so that `pkill -f kathikon` does not kill the watchdog.
 COMMAND = "import json; exec(json.loads(open(0, 'rb', 0, closefd=False).readline()))"
@@ -30,7 +30,7 @@ class Importer:
 sys.meta_path.insert(0, Importer)
 importlib.import_module("kathikon._watchdog.process").main(*arguments)
 """
-_NEEDED = "kathikon.errors", "kathikon._base.", "kathikon._transport.", process.__name__
+_NEEDED = "kathikon.errors", "kathikon._base.", "kathikon._transport.", process.__name__, watched_session.__name__
 
 try:
     _sources = {name: (pkgutil.get_data("kathikon", "/".join(name.split(".")[1:]) + ".py") or b"").decode()

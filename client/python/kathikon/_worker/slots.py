@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 
-from .._base.logs import log
+from .._base.logs import Throttled, log
 from .._base.reason import reason_of
 from .._handler.attempt import Attempt
 from .._handler.outcome import UNSUPPORTED, Failed, Outcome, final_if_unsavable, of_stop
@@ -16,10 +16,35 @@ from .._producer.task import Task, tasks
 from .executors import Threads, Work
 from .held import ClaimedJob
 from .prefetch import WAIT_MAX, Prefetch
-from .unsupported import Unsupported
+from .session import deploy_wait
 
 STARTUP_TIME = 60.0  # a child process has at least this long to load a handler that has a time limit
 OVERDUE_TIME = 30.0  # after its time limit, a job keeps its lease for this long, unless its handler ends earlier
+UNKNOWN_TASK_MS, UNFIT_ARGUMENTS_MS = 10_009, 10_007  # the node recognizes a snooze of exactly this length
+
+
+class Unsupported:
+    """Requeues jobs with an unknown task or unfit arguments, because a deploy can start new producers before their workers."""
+
+    def __init__(self) -> None:
+        self._first_seen: dict[str, float] = {}  # when each reason first occurred
+        self._warnings = Throttled()
+        self._wait = deploy_wait()
+
+    def unknown_task(self, name: str) -> Outcome:
+        """Return the snooze for a job whose task this worker lacks."""
+        self._warnings.warn(name, 60, "no handler for task %r. Requeuing such jobs for another worker", name)
+        return "snooze", {"delay_ms": UNKNOWN_TASK_MS}
+
+    def outcome(self, reason: str) -> Outcome:
+        """Return a snooze, or an ordinary failure if the same reason has occurred for too long."""
+        now = time.monotonic()
+        if len(self._first_seen) >= 1000:
+            self._first_seen.clear()
+        if now >= self._first_seen.setdefault(reason, now) + self._wait:
+            return "fail", {"reason": reason}
+        self._warnings.warn(reason, 60, "%s. Requeuing such jobs for another worker", reason)
+        return "snooze", {"delay_ms": UNFIT_ARGUMENTS_MS}
 
 
 class Slots:

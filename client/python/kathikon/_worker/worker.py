@@ -28,7 +28,7 @@ from .._producer.client import Client, default
 from .._producer.task import Task, tasks
 from .._watchdog.supervisor import WATCHDOG_MARKER
 from ..errors import Error, Stopped
-from . import django, session, signals, unsupported
+from . import django, session, signals
 from .django_connections import Connections
 from .engine import Engine, engines
 from .health import HealthFile
@@ -95,7 +95,7 @@ class Worker:
         if shared_connections is not None:
             check_count("shared_connections", shared_connections, 0)
         session.ttl_ms()  # these calls report an invalid value now
-        unsupported.deploy_wait()
+        session.deploy_wait()
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not a single string")
         self.client = client or default()
