@@ -109,7 +109,7 @@ class Pool:
     async def _declare_again(self) -> None:
         """Declare the tasks that were defined after the start, or that the cluster could not store before."""
         await asyncio.sleep(DECLARE_INTERVAL if self._declared is not None or not self.is_open else self._heartbeat_interval)
-        if self.is_open and not self.is_paused() and self._declared != tasks.keys():
+        if self.is_open and not self.is_paused() and self._declared != set(tasks):
             await self._open()
 
     # ---- Error handling ----
