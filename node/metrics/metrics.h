@@ -288,9 +288,9 @@ struct metrics {
     uint32_t queue_moves_count;
     struct metric_moves queue_moves[METRICS_MOVES_MAX];
     uint32_t worker_moves_count;
-    struct metric_moves worker_moves[METRICS_MOVES_MAX];
     uint32_t unknown_task_count;
     struct metric_unknown_task unknown_tasks[METRICS_UNKNOWN_TASKS_MAX];
+    struct metric_moves worker_moves[METRICS_MOVES_MAX];
     uint32_t task_count;
     uint32_t queue_count;
     const struct metric_task *tasks[METRICS_TASKS_MAX + 1];

@@ -92,7 +92,8 @@ bool task_list_has(const struct task_list_table *table, uint32_t slot, struct sl
     struct hash_probe probe;
     uint32_t at = hash_index_first(by_name, hash, &probe);
     for (; at != SLOT_NONE; at = hash_index_next(by_name, &probe)) {
-        const uint8_t *entry = task_list_names(table, slot).data + at;
+        const struct task_list *list = pages_at(&table->records, slot);
+        const uint8_t *entry = list->names->data + at;
         if (slice_equal(slice_of(entry + 1, entry[0]), task)) return true;
     }
     return false;

@@ -26,8 +26,9 @@ uint64_t model_snooze_ms(const struct model *model, const struct model_job *job,
     }
     for (unsigned i = 0; i < model->session_count; i++) {
         const struct model_session *session = &model->sessions[i];
-        if (session->open && model_declares(session, model_slice(job->view.worker)))
+        if (session->open && model_declares(session, model_slice(job->view.worker))) {
             return delay_ms;
+        }
     }
     const struct kth_job_history *snooze = &job->view.history[job->view.history_count - 3];
     for (size_t i = 0; snooze->event == KTH_EVENT_SNOOZED && i < 10; i++) {

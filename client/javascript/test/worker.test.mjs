@@ -122,8 +122,8 @@ test("who hangs does not keep his job", async () => {
   assert.equal((await failure(job)).errors[0].reason, "time limit");
 });
 
-test("a job that nobody knows here goes back, and no attempt counts", async () => {
-  const job = await client.enqueue("js.typo", {}, {...mine, maxAttempts: 1});
+test("a grouped job of an unknown task is requeued without using an attempt", async () => {
+  const job = await client.enqueue("js.typo", {}, {...mine, maxAttempts: 1, group: "g"});
   assert.ok(await within(20, async () => (await client.get(job.id)).state === "scheduled"));
   assert.equal((await client.get(job.id)).attempts, 0);
 });
@@ -307,6 +307,6 @@ test("a job waits until its task is registered", async () => {
   const job = await client.enqueue("js.late", {}, mine);
   assert.ok(await within(20, async () => (await client.request("GET", `/v1/jobs/${job.id}/cause`)).cause === "unknown_task"));
   assert.deepEqual((await client.get(job.id)).history.map(({event}) => event), ["enqueued"]);
-  worker.handle("js.late", () => "served", {queue: mine.queue});
+  worker.handle("js.late", () => "served");
   assert.equal(await job.result({timeoutMs: 30000 * factor}), "served");
 });

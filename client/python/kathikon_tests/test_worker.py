@@ -10,7 +10,8 @@ from contextlib import closing
 from unittest import mock
 
 import jobs_of_tests as jobs
-from kathikon import Client, Conflict, Invalid, JobFailed, NewJob, Worker, task
+from kathikon import Client, Conflict, Invalid, JobFailed, NewJob, Worker
+from kathikon import task as define_task
 from kathikon.testing import node
 
 there = node()
@@ -196,7 +197,7 @@ class WorkerTest(unittest.TestCase):
         job = self.client.enqueue(NewJob("py.late", {}).with_options(queue="python", max_attempts=1))
         self.assertTrue(within(20, lambda: self.client.request("GET", f"/v1/jobs/{job.id}/cause").get("cause") == "unknown_task"))
         self.assertEqual([event["event"] for event in self.client.get(job.id)["history"]], ["enqueued"])
-        task("py.late", queue="python")(lambda: "served")
+        define_task("py.late", queue="python")(lambda: "served")
         self.assertEqual(job.result(60), "served")
 
 

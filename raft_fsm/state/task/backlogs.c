@@ -14,14 +14,17 @@ uint32_t backlog_first_job(const struct fsm *fsm, uint32_t backlog)
     return group_turns_first_of(fsm, &backlog_at(&fsm->backlogs, backlog)->jobs);
 }
 
-static const struct job *first_job(const struct fsm *fsm, uint32_t backlog)
+/* Returns a job from which to read the backlog's task. The newest one is most likely in the CPU cache. */
+static inline const struct job *any_job(const struct fsm *fsm, const struct backlog *backlog)
 {
-    return job_at(&fsm->jobs, backlog_first_job(fsm, backlog));
+    const struct bucket *bucket = backlog->jobs.bucket;
+    uint32_t slot = bucket->available.last;
+    return job_at(&fsm->jobs, slot != SLOT_NONE ? slot : bucket->due.last);
 }
 
 struct timer backlog_timer(const struct fsm *fsm, uint32_t backlog)
 {
-    const struct job *job = first_job(fsm, backlog);
+    const struct job *job = job_at(&fsm->jobs, backlog_first_job(fsm, backlog));
     return (struct timer){KTH_PRIORITY_MAX - job->priority, job->order, backlog};
 }
 
@@ -30,22 +33,27 @@ static uint64_t index_hash(uint32_t queue, uint64_t task_hash)
     return task_hash + queue * WORD_HASH_A;
 }
 
-uint32_t backlogs_find(const struct fsm *fsm, uint32_t queue, struct slice task)
+static inline uint32_t find(const struct fsm *fsm, const struct queue_backlogs *backlogs,
+                            uint32_t queue, struct slice task)
 {
-    const struct queue_backlogs *backlogs = backlogs_of(fsm, queue);
     if (backlogs->count == 0) return SLOT_NONE;
     if (backlogs->count == 1) {
-        bool is_same = slice_equal(job_worker(first_job(fsm, backlogs->only)), task);
-        return is_same ? backlogs->only : SLOT_NONE;
+        const struct job *job = any_job(fsm, backlog_at(&fsm->backlogs, backlogs->only));
+        return slice_equal(job_worker(job), task) ? backlogs->only : SLOT_NONE;
     }
     const struct hash_index *index = &fsm->backlogs.by_task;
     struct hash_probe probe;
     uint32_t at = hash_index_first(index, index_hash(queue, key_hash_text(task)), &probe);
     for (; at != SLOT_NONE; at = hash_index_next(index, &probe)) {
-        const struct job *job = first_job(fsm, at);
+        const struct job *job = any_job(fsm, backlog_at(&fsm->backlogs, at));
         if (job->queue == queue && slice_equal(job_worker(job), task)) break;
     }
     return at;
+}
+
+uint32_t backlogs_find(const struct fsm *fsm, uint32_t queue, struct slice task)
+{
+    return find(fsm, backlogs_of(fsm, queue), queue, task);
 }
 
 uint32_t backlogs_nth(const struct fsm *fsm, uint32_t queue, uint32_t index)
@@ -105,11 +113,11 @@ static void reorder(struct fsm *fsm, struct queue_backlogs *backlogs, uint32_t a
     timer_heap_add(&backlogs->by_head, &timer);
 }
 
-void backlogs_add(struct fsm *fsm, uint32_t slot, const struct job *job)
+__attribute__((flatten)) void backlogs_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     struct queue_backlogs *backlogs = backlogs_of(fsm, job->queue);
     const struct slice task = job_worker(job);
-    uint32_t at = backlogs_find(fsm, job->queue, task);
+    uint32_t at = find(fsm, backlogs, job->queue, task);
     if (at == SLOT_NONE) at = backlog_table_add(&fsm->backlogs, key_hash_text(task));
     struct backlog *backlog = backlog_at(&fsm->backlogs, at);
     claimable_add(&backlog->jobs, job_session_links(&fsm->jobs), job->priority,
@@ -121,7 +129,7 @@ void backlogs_add(struct fsm *fsm, uint32_t slot, const struct job *job)
     }
 }
 
-void backlogs_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
+__attribute__((flatten)) void backlogs_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     struct queue_backlogs *backlogs = backlogs_of(fsm, job->queue);
     bool is_only = backlogs->count == 1;
@@ -145,17 +153,26 @@ struct search {
     uint32_t list;
 };
 
-/* Reads the task's name only if the hash matches, because that job is rarely in the CPU cache. */
+static bool has_task_of(const struct fsm *fsm, uint32_t list, const struct backlog *backlog)
+{
+    fsm_step(fsm, 1);
+    return task_list_has(&fsm->task_lists, list, job_worker(any_job(fsm, backlog)),
+                         backlog->task_hash);
+}
+
+/* Reads the task's name only if the hash matches, because most jobs are not in the CPU cache. */
 static bool is_listed(const void *context, uint32_t at)
 {
     const struct search *search = context;
     const struct fsm *fsm = search->fsm;
     const struct hash_index *by_name = &task_list_side_at(&fsm->task_lists, search->list)->by_name;
-    uint64_t hash = backlog_at(&fsm->backlogs, at)->task_hash;
+    const struct backlog *backlog = backlog_at(&fsm->backlogs, at);
     struct hash_probe probe;
+    if (hash_index_first(by_name, backlog->task_hash, &probe) != SLOT_NONE) {
+        return has_task_of(fsm, search->list, backlog);
+    }
     fsm_step(fsm, 1);
-    return hash_index_first(by_name, hash, &probe) != SLOT_NONE &&
-           task_list_has(&fsm->task_lists, search->list, job_worker(first_job(fsm, at)), hash);
+    return false;
 }
 
 static uint32_t first_by_lookups(const struct fsm *fsm, uint32_t queue, uint32_t list)
@@ -180,14 +197,18 @@ uint32_t backlogs_first(const struct fsm *fsm, uint32_t queue, uint32_t list)
     const struct search search = {fsm, list};
     uint32_t at = SLOT_NONE;
     if (backlogs->count == 0) return SLOT_NONE;
-    if (backlogs->count == 1) return is_listed(&search, backlogs->only) ? backlogs->only : at;
+    if (backlogs->count == 1) {
+        return has_task_of(fsm, list, backlog_at(&fsm->backlogs, backlogs->only)) ? backlogs->only
+                                                                                  : at;
+    }
     /* A lookup costs about as much as four tests. */
     uint32_t tests_max = 4 * task_list_side_at(&fsm->task_lists, list)->by_name.count;
     if (timer_heap_search(&backlogs->by_head, is_listed, &search, tests_max, &at)) return at;
     return first_by_lookups(fsm, queue, list);
 }
 
-uint32_t backlogs_next_job(const struct fsm *fsm, uint32_t queue, uint32_t list)
+__attribute__((flatten)) uint32_t backlogs_next_job(const struct fsm *fsm, uint32_t queue,
+                                                    uint32_t list)
 {
     if (list == SLOT_NONE) return group_turns_next_job(fsm, queue);
     uint32_t at = backlogs_first(fsm, queue, list);
