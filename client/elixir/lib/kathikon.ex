@@ -10,7 +10,7 @@ defmodule Kathikon do
   """
   import Kathikon.Options, only: [client!: 2]
   alias Kathikon.{Batch, Checkpoint, Engine, Enqueue, Error, Job, JSON, Options}
-  alias Kathikon.{Results, Routing, Settings, Signals, Subprocess, Transport, Wait}
+  alias Kathikon.{Results, Routing, Settings, Signals, Subprocess, Transport, Waits}
 
   @type id() :: String.t() | Job.t()
   @type error() :: {:error, Error.t()}
@@ -142,7 +142,7 @@ defmodule Kathikon do
   end
 
   defp wait_until_finished(path, opts, spooled),
-    do: Wait.until_finished(client!(opts, [:timeout]), path, opts[:timeout], spooled)
+    do: Waits.until_finished(client!(opts, [:timeout]), path, opts[:timeout], spooled)
 
   # ---- Batches and schedules ----
 

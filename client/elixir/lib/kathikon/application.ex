@@ -1,7 +1,7 @@
 defmodule Kathikon.Application do
   @moduledoc false
   use Application
-  alias Kathikon.{Checkpoint, Client, Coalescer, Connections, Nodes, Options, Spool, Wait, Watchdog}
+  alias Kathikon.{Checkpoint, Client, Coalescer, Connections, Nodes, Options, Spool, Waits, Watchdog}
 
   @impl true
   def start(_, _) do
@@ -9,7 +9,7 @@ defmodule Kathikon.Application do
     Nodes.create()
     # The id must not be zero.
     Nodes.put({:process}, Base.encode16(<<:crypto.strong_rand_bytes(8)::bits-63, 1::1>>, case: :lower))
-    registries = for name <- [Checkpoint, Wait], do: {Registry, keys: :unique, name: name}
+    registries = for name <- [Checkpoint, Waits], do: {Registry, keys: :unique, name: name}
     children = [Connections, Coalescer, Spool] ++ registries ++ [Watchdog]
     Supervisor.start_link(children, strategy: :one_for_one, name: Kathikon.Supervisor)
   end

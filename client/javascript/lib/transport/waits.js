@@ -12,7 +12,7 @@ const shortMs = 100;
 export const isFinished = (/** @type {{state: string}} */ {state}) => ["completed", "cancelled", "discarded", "succeeded", "failed"].includes(state);
 
 export class Waits {
-  constructor(/** @type {import("../transport/transport.js").Transport} */ transport) {
+  constructor(/** @type {import("./transport.js").Transport} */ transport) {
     this.transport = transport;
     this.polls = {long: 0, short: 0};
     /** @type {Set<Waiter>} */ this.queue = new Set();

@@ -5,7 +5,7 @@ defmodule Kathikon.Attempt do
   # error messages, telemetry handlers and the logger. So the attempt always produces an outcome,
   # whether that code raises, exits, is killed or hangs.
   require Logger
-  alias Kathikon.{Around, Checkpoint, Context, DiscardHook, Job, Options, Outcome, Reason, Stop, Trace}
+  alias Kathikon.{Around, Cancellation, Checkpoint, Context, DiscardHook, Job, Options, Outcome, Reason, Trace}
 
   @compile {:no_warn_undefined, :telemetry}
   # The time that a handler has to clean up after it is asked to stop.
@@ -54,7 +54,7 @@ defmodule Kathikon.Attempt do
   # Calls the handler inside the hook, in the calling process.
   @spec perform(module(), Job.t(), Kathikon.around()) :: term()
   def perform(module, job, around) do
-    handler = fn -> tap(module.perform(job), fn _ -> Stop.admit_return(job) end) end
+    handler = fn -> tap(module.perform(job), fn _ -> Cancellation.admit_return(job) end) end
     Context.bind(:job, job, fn -> Around.run(around, job, handler) end)
   end
 
@@ -126,7 +126,7 @@ defmodule Kathikon.Attempt do
   # A handler can trap the exit signal to clean up.
   defp ask_to_stop(%{stop: nil, ending: nil} = s, handler, reason) do
     why = if reason == :presumed_lost, do: :lost, else: reason
-    Stop.announce(why, handler)
+    Cancellation.announce(why, handler)
     Process.exit(handler, {:shutdown, why})
     Process.send_after(self(), :kill, @cleanup_ms)
     %{s | stop: why, reasons: [reason]}

@@ -1,4 +1,4 @@
-defmodule Kathikon.Stop do
+defmodule Kathikon.Cancellation do
   @moduledoc false
   # Decides what a handler that traps exits may still do after it was asked to stop.
   require Logger

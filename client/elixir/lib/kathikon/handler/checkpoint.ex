@@ -5,7 +5,7 @@ defmodule Kathikon.Checkpoint do
   # with the attempt.
   use GenServer
   require Logger
-  alias Kathikon.{Attempt, Error, Job, JSON, Outcome, Stop, Transport}
+  alias Kathikon.{Attempt, Cancellation, Error, Job, JSON, Outcome, Transport}
 
   @spec load(Job.t()) :: term()
   def load(job), do: call(job, :load)
@@ -33,8 +33,8 @@ defmodule Kathikon.Checkpoint do
   end
 
   defp run(job, name, function, cleanup) do
-    Stop.admit_step(job, name, cleanup)
-    is_late = Stop.received?(job)
+    Cancellation.admit_step(job, name, cleanup)
+    is_late = Cancellation.received?(job)
 
     case function.() do
       :ok -> finish(job, name, nil, is_late)
@@ -51,7 +51,7 @@ defmodule Kathikon.Checkpoint do
   # A step that has received the stop may have skipped some of its work, so it is not saved.
   defp finish(job, name, value, is_late) do
     value = round_trip(value, "the result of step #{inspect(name)}")
-    call(job, if(Stop.received?(job) and not is_late, do: {:abort, name}, else: {:finish, name, value}))
+    call(job, if(Cancellation.received?(job) and not is_late, do: {:abort, name}, else: {:finish, name, value}))
     {:ok, value}
   rescue
     error ->

@@ -1,4 +1,4 @@
-defmodule Kathikon.Wait do
+defmodule Kathikon.Waits do
   @moduledoc false
   # Waits for a job or batch to finish. A long poll occupies a connection, so only some waits send long
   # polls, and the others take turns to send short polls. A turn is a key in a registry, which frees the
