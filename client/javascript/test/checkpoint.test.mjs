@@ -1,6 +1,7 @@
 // Tests steps, checkpoints and the options for groups and expiry, without a cluster.
 import assert from "node:assert/strict";
 import {test} from "node:test";
+import {inspect} from "node:util";
 import {setImmediate} from "node:timers/promises";
 import {Client, Snooze, defineJob} from "kathikon";
 import {recorded} from "kathikon/testing";
@@ -46,13 +47,19 @@ test("concurrent steps keep each other's results, and every save has a new numbe
   for (const name of ["saved", "date"]) await assert.rejects(job.step(name, assert.fail), /already used in this attempt/);
 });
 
-test("a step that returns a Set or a Response is saved with null, and other objects keep their properties", async (t) => {
+test("a step's Set or Response can be ignored, logged and passed on, but throws when it is used", async (t) => {
   const {job} = await attemptOf(t);
   class Row {}
-  const values = [new Response("sent"), {ids: new Set([1]), byId: new Map()}, Object.assign(new Row(), {id: 1}), new Row(), [], new URL("http://a/")];
-  const wanted = [null, {ids: null, byId: null}, {id: 1}, {}, [], "http://a/"];
-  assert.deepEqual(await Promise.all(values.map((value, at) => job.step(`${at}`, () => value))), wanted);
+  const values = [new Response("sent"), {ids: new Set([1]), late: Promise.resolve()}, Object.assign(new Row(), {id: 1}), new Row(), [], new URL("http://a/")];
+  const wanted = [{kathikon_unsaved: "Response"}, {ids: {kathikon_unsaved: "Set"}, late: {kathikon_unsaved: "Promise"}}, {id: 1}, {}, [], "http://a/"];
+  const results = await Promise.all(values.map((value, at) => job.step(`${at}`, () => value)));
+  assert.deepEqual(results, wanted);
   assert.deepEqual(await job.loadCheckpoint(), {...wanted});
+  const [response, {ids, late}] = results;
+  for (const use of [() => response?.ok, () => ids.size, () => ids.has(1)]) assert.throws(use, /a step cannot save this (Response|Set);/);
+  assert.throws(() => new Set(ids), TypeError);
+  assert.match(inspect(await late), /Promise/);
+  await job.saveCheckpoint(results);
 });
 
 test("a checkpoint must be JSON of limited size, and an object if it holds steps", async (t) => {

@@ -7,6 +7,7 @@ export default async function steps(args, job) {
   if (attempt === 1) await job.saveCheckpoint({});
   const charge = await job.step("charge", () => ({attempt, at: new Date(0), reply: new Response()}));
   assert.equal(typeof charge.at, "string");
+  assert.throws(() => charge.reply.ok, /a step cannot save this Response/);
   await assert.rejects(job.step("charge", assert.fail), /already used/);
   await assert.rejects(job.step("mail", () => assert.fail("frees the name")), /frees the name/);
   await job.step("mail", () => (attempt === 1 ? Promise.reject(new Retry("no mail server", {afterMs: 0})) : attempt));

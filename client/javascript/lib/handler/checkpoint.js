@@ -1,4 +1,5 @@
 // A running job's checkpoint, and the steps that are stored in it as a JSON object from names to results.
+/* global globalThis */
 import {Buffer} from "node:buffer";
 import {textOf, toJson} from "../base/json.js";
 import {checkNames} from "../base/options.js";
@@ -9,11 +10,20 @@ const checkpointBytes = 32768; // the cluster's limit
 const pauseMsMax = 5000; // between the tries of a save
 
 // Returns the JSON round trip of a value. A value that JSON omits, such as undefined, becomes null.
-const roundTrip = (value, replacer) => JSON.parse(textOf([value], replacer))[0];
+const roundTrip = (value, replacer, reviver) => JSON.parse(textOf([value], replacer), reviver)[0];
 
-// A Set, a Map or a Response becomes null too, so that any use throws. JSON's {} would hide the loss, and an error would
-// discard the job of a step that returns such a value unused, as `() => fetch(url)` does.
-const nullIfOpaque = (key, value) => (typeof value === "object" && value?.[Symbol.toStringTag] && Object.keys(value).length === 0 ? null : value);
+// A Set, a Map or a Response is saved as a marker. JSON's {} would hide the loss, as null would from `new Set(null)`. An error
+// would discard the job of a step that returns such a value unused, as `() => fetch(url)` does.
+const mark = (/** @type {string} */ key, /** @type {any} */ value) =>
+  (value?.[Symbol.toStringTag] && typeof value === "object" && Object.keys(value).length === 0 ? {kathikon_unsaved: value[Symbol.toStringTag]} : value);
+
+// Makes a marker throw when a property of its lost type is read. It can still be logged, passed on and awaited.
+function guard(/** @type {string} */ key, /** @type {any} */ value) {
+  const get = () => { throw new TypeError(`a step cannot save this ${value.kathikon_unsaved}; return plain data from the step`); };
+  const names = Object.getOwnPropertyNames(Object(globalThis)[value?.kathikon_unsaved]?.prototype || {});
+  for (const name of names) if (!(name in value) && name !== "then") Object.defineProperty(value, name, {get});
+  return value;
+}
 
 const isSteps = (value) => typeof value === "object" && !Array.isArray(value) && !Buffer.isBuffer(value);
 
@@ -84,10 +94,10 @@ export class Checkpoint {
   async step(name, does, {awaitsCommit, isCleanup, watch = async () => ({value: await does()})} = {}) {
     if (typeof does !== "function") throw new TypeError(`step ${String(name)}: the second argument must be a function`);
     const saved = await this.beginStep(name, isCleanup);
-    if (saved) return saved.result;
+    if (saved) return roundTrip(saved.result, undefined, guard);
     try {
       const {value, isCutShort} = await watch(does);
-      return isCutShort ? roundTrip(value, nullIfOpaque) : await this.finishStep(name, value, awaitsCommit);
+      return roundTrip(isCutShort ? value : await this.finishStep(name, value, awaitsCommit), mark, guard);
     } catch (error) {
       this.abandonStep(name);
       throw error;
@@ -138,7 +148,7 @@ export class Checkpoint {
   async finishStep(name, value, awaitsCommit = false) {
     let result;
     try {
-      result = roundTrip(value, nullIfOpaque);
+      result = roundTrip(value, mark);
       await this._inTurn(async () => {
         const steps = {...(await this._readSteps()), [name]: roundTrip(result)};
         encode(steps);

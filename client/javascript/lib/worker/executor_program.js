@@ -27,18 +27,25 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
       if (attempt.ended) throw Object.assign(new Error("lost"), {name: "Stopped"});
       return ask(...given);
     };
+    // See mark() and guard() in checkpoint.js.
+    const roundTrip = (value) => JSON.parse(JSON.stringify([value], (key, one) =>
+      (one?.[Symbol.toStringTag] && typeof one === "object" && Object.keys(one).length === 0 ? {kathikon_unsaved: one[Symbol.toStringTag]} : one)), (key, one) => {
+      const get = () => { throw new TypeError("a step cannot save this " + one.kathikon_unsaved + "; return plain data from the step"); };
+      const names = Object.getOwnPropertyNames(globalThis[one?.kathikon_unsaved]?.prototype || {});
+      for (const name of names) if (!(name in one) && name !== "then") Object.defineProperty(one, name, {get});
+      return one;
+    })[0];
     const step = async (name, does, options) => {
       if (typeof does !== "function") throw new TypeError("step " + String(name) + ": the second argument must be a function");
       const saved = await call("beginStep", name, options);
-      if (saved) return saved.result;
+      if (saved) return roundTrip(saved.result);
       let isEncoding = false;
       try {
         const value = await does();
         isEncoding = true;
-        const [result] = JSON.parse(JSON.stringify([value], (key, one) => // see nullIfOpaque() in checkpoint.js
-          (typeof one === "object" && one?.[Symbol.toStringTag] && Object.keys(one).length === 0 ? null : one)));
+        const result = roundTrip(value);
         isEncoding = false;
-        return await call("finishStep", name, result);
+        return roundTrip(await call("finishStep", name, result));
       } catch (error) {
         if (!attempt.ended) await call("abandonStep", name, isEncoding);
         throw error;
