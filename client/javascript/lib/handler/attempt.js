@@ -193,7 +193,8 @@ export class Lease {
       saveCheckpoint: (value, options) => this._save(value, options),
     };
     Object.defineProperty(attempt, leaseKey, {value: this});
-    return Object.defineProperties(attempt, getters);
+    Object.defineProperty(attempt, "signal", getters.signal); // defineProperties() is slower
+    return Object.defineProperty(attempt, "stopping", getters.stopping);
   }
 
   // Fetches a page of upstream results. This use of the signal is the package's, so it counts only if it throws the stop.

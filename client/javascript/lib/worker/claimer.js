@@ -140,9 +140,10 @@ export class Claimer {
     this.claims.finish(claim, jobs.length, prefetch.isAmple);
     for (const job of jobs) this.waitMsMax = Math.min(this.waitMsMax, Math.max(Math.floor(job.lease_ms / 2), extraWaitMs));
     const starting = this.quiet ? 0 : claim.count;
-    for (const [at, held] of jobs.map((job) => pool.hold(job, sent)).entries()) {
-      if (at < starting) pool.slots.run(held);
-      else prefetch.add(held);
+    const leases = Array.from(jobs, (job) => pool.hold(job, sent)); // map() makes V8 compile this function twice
+    for (let at = 0; at < leases.length; at++) {
+      if (at < starting) pool.slots.run(leases[at]);
+      else prefetch.add(leases[at]);
     }
     if (this.quiet) prefetch.releaseAll();
     this.startPrefetched();

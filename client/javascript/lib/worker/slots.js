@@ -55,12 +55,12 @@ export async function callHandler(worker, {handler, asProcess, discardOn}, args,
       changes?.finish();
     }
   };
-  const within = async () => {
-    if (!worker.transaction) return does();
+  const inTransaction = async () => {
     await lease.transact((/** @type {Function} */ next) => worker.transaction(job, next), does)
       .catch((/** @type {unknown} */ error) => (end.error = end.error || asError(error)));
     if (end.error) throw end.error;
   };
+  const within = worker.transaction ? inTransaction : does;
   try {
     // For compatibility, around() does not see errors from a handler module, so its next call cannot be a retry.
     let hidden;
