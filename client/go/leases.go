@@ -11,11 +11,11 @@ type leases struct {
 	held       map[string]*lease
 	untracked  map[string]int       // listed by a heartbeat but not held: the last claim that may deliver the job
 	unreported map[string]time.Time // when a job ended without a stored outcome
+	renewed    time.Time            // when the latest heartbeat was sent
 }
 
 type lease struct {
 	job                          *Running
-	renewed                      time.Time // when the claim or the latest heartbeat was sent
 	hasEnded, hasExpired, isLost bool
 }
 
@@ -28,7 +28,7 @@ type action struct {
 func newLeases() leases { return leases{held: map[string]*lease{}, unreported: map[string]time.Time{}} }
 
 func (l *leases) hold(job *Running) {
-	job.held = lease{job: job, renewed: job.claimSent}
+	job.held = lease{job: job}
 	l.held[job.Token] = &job.held
 }
 
@@ -49,7 +49,8 @@ func (l *leases) forget(token string, isStored bool, now time.Time) {
 // check stops the jobs whose leases have expired without a renewal.
 func (l *leases) check(now time.Time) (actions []action) {
 	for _, one := range l.held {
-		if !one.hasEnded && !one.hasExpired && !one.isLost && now.Sub(one.renewed) > one.job.lease()+leaseMargin {
+		limit := one.job.lease() + leaseMargin // a job that the latest heartbeat did not list is lost, or was leased after it
+		if !one.hasEnded && !one.hasExpired && !one.isLost && now.Sub(l.renewed) > limit && now.Sub(one.job.claimSent) > limit {
 			one.hasExpired, actions = true, append(actions, action{"stop", "expired", one.job})
 		}
 	}
@@ -90,10 +91,10 @@ func (l *leases) heartbeat(sent time.Time, jobs []Info, claims *claims) (actions
 	if l.untracked = untracked; hasNew { // a claim's response may have been lost
 		actions = append(actions, action{verb: "resend"})
 	}
+	if sent.After(l.renewed) {
+		l.renewed = sent
+	}
 	for token, one := range l.held {
-		if sent.After(one.renewed) { // a job that is neither listed nor lost was claimed after the heartbeat
-			one.renewed = sent
-		}
 		switch theirs := listed[token]; {
 		case one.hasEnded:
 		case theirs == nil && one.job.since.Before(sent):
