@@ -193,7 +193,7 @@ defmodule Kathikon.Pool do
   end
 
   defp done({:heartbeat, sent}, {:ok, %{"jobs" => jobs} = response}, s) do
-    if response["wish"] == "quiet" and not s.quiet, do: send(s.engine, :quiet)
+    if response["wish"] == "quiet", do: send(s.engine, :quiet)
     s = if response["wish"] == "stop", do: %{s | exit_reason: s.exit_reason || :normal}, else: s
     # A quiet worker sends no claim that could show that the cluster accepts it again.
     s = if s.quiet, do: %{s | refused_at: nil}, else: declare_again(s)
