@@ -294,6 +294,7 @@ size_t error_pattern(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX])
 bool error_matches(struct slice reason, struct slice key)
 {
     uint8_t bytes[KTH_ERROR_KIND_MAX];
+    if (slice_equal(key, slice_text("0:"))) return true;
     size_t size = has_at(key, 0, "1:")   ? error_type(reason, bytes)
                   : has_at(key, 0, "2:") ? error_pattern(reason, bytes)
                                          : error_kind(reason, bytes);

@@ -23,7 +23,8 @@ size_t error_type(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
 /* Writes "2:" and the whole of error_line(@reason). */
 size_t error_pattern(struct slice reason, uint8_t to[KTH_ERROR_KIND_MAX]);
 
-/* Returns true if @key is the error_kind(), error_type() or error_pattern() of @reason. */
+/* Returns true if @key is the error_kind(), error_type() or error_pattern() of @reason. The
+ * coarsest key, "0:", matches every error. */
 bool error_matches(struct slice reason, struct slice key);
 
 #endif

@@ -31,7 +31,8 @@ static void set_cookie(struct api_request *request, struct slice half)
 bool auth_session_begin(struct api_request *request)
 {
     struct credentials_halves halves;
-    if (!credentials_split(&request->api_client->token, &halves)) {
+    const struct credentials_head head = head_of(request->exchange);
+    if (!credentials_split(&request->api_client->token, credentials_half(&head), &halves)) {
         api_reject(request, KTH_ERR_IO, NULL,
                    "cannot sign in: the node could not get random bytes from the operating system");
         return false;

@@ -332,7 +332,7 @@ paths:
           description: |
             Group by exception type instead, such as `1:ConnectionError`. Together with `error`, group the matching jobs by
             message, such as `2:ConnectionError: cannot reach *`. The task of an SQS message is then its framework's task name.
-            `first_at_ms` then includes earlier attempts
+            `first_at_ms` then includes earlier attempts. With `error=0:`, all errors are grouped by message
           schema: {type: boolean}
         - name: state
           in: query
@@ -614,6 +614,42 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Cause'}
               example: {queue: mail, cause: paused, message: The queue is paused.}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/jobs/{id}/dependents:
+    parameters: [{$ref: '#/components/parameters/JobId'}]
+    get:
+      operationId: listDependents
+      tags: [jobs]
+      summary: List the jobs that wait for a job
+      description: The direct dependents come first, followed by the other jobs that the job's failure would cancel.
+      parameters:
+        - {$ref: '#/components/parameters/Stale'}
+        - {$ref: '#/components/parameters/Timeout'}
+      responses:
+        '200':
+          description: The dependents in the queues that you may see
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [jobs, whole]
+                properties:
+                  jobs:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [id, queue, task, direct, cancelled_too]
+                      properties:
+                        id: {$ref: '#/components/schemas/Id'}
+                        queue: {type: string}
+                        task: {type: string}
+                        direct: {type: boolean}
+                        cancelled_too: {type: boolean, description: Whether this job is cancelled if the job in the path is cancelled or discarded}
+                  whole: {type: boolean, description: 'False if the search has stopped after 1,000 dependencies'}
+              example: {jobs: [], whole: true}
         default: {$ref: '#/components/responses/Problem'}
 
   /v1/jobs/{id}/checkpoint:
@@ -1082,6 +1118,31 @@ paths:
               schema: {anyOf: [{$ref: '#/components/schemas/MovedMany'}, {$ref: '#/components/schemas/Run'}]}
               example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, state: gone}]}
         '207': {$ref: '#/components/responses/SomeRefused'}
+        default: {$ref: '#/components/responses/Problem'}
+  /v1/jobs/redrive:
+    post:
+      operationId: redriveJobs
+      tags: [operate]
+      summary: Return dead letters to their source queues
+      description: Resets the attempt count of each matching job that has `moved_from`, and keeps the order of ordered groups.
+      parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              anyOf:
+                - {type: object, required: [where], properties: {where: {$ref: '#/components/schemas/Where'},
+                  dry: {$ref: '#/components/schemas/Dry'}}, unevaluatedProperties: false}
+                - {$ref: '#/components/schemas/Next'}
+            example: {where: {queue: mail, states: [retryable, available, scheduled]}}
+      responses:
+        '200':
+          description: The progress so far
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Run'}
+              example: {done: 0, refused: 0, more: false}
         default: {$ref: '#/components/responses/Problem'}
 
   /v1/queues:
@@ -1717,7 +1778,7 @@ paths:
               example:
                 {name: nightly, cron: 30 2 * * *, zone: Europe/Berlin, missed: once, skip_overlap: false, paused: false,
                  due_at_ms: 1797816600000, jobs: 0, job: {worker: report, queue: reports, priority: 0, tags: [], args: {of: yesterday}},
-                 past: []}
+                 past: [], revision: 1}
         default: {$ref: '#/components/responses/Problem'}
     put:
       operationId: setSchedule
@@ -1734,6 +1795,12 @@ paths:
               unevaluatedProperties: false
               properties:
                 job: {$ref: '#/components/schemas/LaterJob', description: Required unless `dry` is true}
+                revision:
+                  type: integer
+                  format: int64
+                  description: |
+                    The revision that the schedule must have, or 0 if it must not exist. Otherwise a change gets 409 `conflict`.
+                    Needs feature level 10
                 dry: {type: boolean}
             example: {cron: 30 2 * * *, zone: Europe/Berlin, job: {worker: report, queue: reports, args: {of: today}}}
       responses:
@@ -2985,6 +3052,7 @@ components:
         queue: {type: string}
         cause: {type: string, description: 'A name such as `queue_rate` or `no_worker`. The monitoring guide lists them, and releases may add more'}
         message: {type: string, description: The cause as a sentence}
+        dead_letter: {type: boolean, description: 'With `no_worker`, true if the job is a dead letter'}
         until_at_ms: {type: integer, format: int64, description: 'When the delay ends, the rate limit allows a start, or a lost worker''s lease expires'}
         job: {$ref: '#/components/schemas/Id', description: 'The job that must finish first or, with `unknown_tasks`, the job that waits'}
     Group:
@@ -3507,6 +3575,7 @@ components:
         paused: {type: boolean}
         due_at_ms: {type: [integer, 'null'], format: int64, description: 'The next occurrence, or `null` if there is none'}
         jobs: {type: integer, format: int64, description: The number of jobs that the schedule has created}
+        revision: {type: integer, format: int64, description: Grows with each change. Lists omit it}
         job: {$ref: '#/components/schemas/LaterJob'}
         record:
           description: Only with `whole=true`. The options of the job in the cluster's own encoding, which `import=true` reads

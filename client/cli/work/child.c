@@ -313,6 +313,17 @@ static struct slice errors_of(const struct child *child)
     return text;
 }
 
+/* Returns the size of the ANSI control sequence, such as a color, at the start of @text, or 0. */
+static size_t escape_size(struct slice text)
+{
+    size_t size = 2;
+    if (text.size <= size || memcmp(text.data, "\033[", size) != 0) return 0;
+    while (size < text.size && text.data[size] >= '0' && text.data[size] <= '?') {
+        size++;
+    }
+    return size < text.size && text.data[size] >= '@' && text.data[size] <= '~' ? size + 1 : 0;
+}
+
 const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX])
 {
     struct slice text = errors_of(child);
@@ -336,7 +347,9 @@ const char *child_reason(const struct child *child, char reason[CHILD_REASON_MAX
         uint8_t first = text.data[0];
         size_t size = text_utf8_char_size(text);
         bool control = (first < ' ' && first != '\n' && first != '\t') || first == 0x7f;
-        if (size == 0 || control) {
+        if (escape_size(text) > 0) {
+            size = escape_size(text);
+        } else if (size == 0 || control) {
             *at++ = '?';
             size = 1;
         } else {

@@ -40,6 +40,7 @@ static bool operate_allows(const struct command *command)
     case QUERY_EVENTS:
     case QUERY_GROUPS:
     case QUERY_DEPENDENTS:
+    case QUERY_DOWNSTREAM:
     case QUERY_CAUSE:
     case QUERY_CAUSES: return true;
     case COMMAND_QUEUE_SET: return command->queue_set.mask == KTH_QUEUE_PAUSED;

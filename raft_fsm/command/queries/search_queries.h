@@ -99,4 +99,27 @@ struct dependents_result {
 void dependents_result_encode(struct buffer *to, const struct dependents_result *it);
 enum kth_status dependents_result_decode(struct slice body, struct dependents_result *result_out);
 
+#define DOWNSTREAM_EDGES_MAX 1000u
+
+/* QUERY_DOWNSTREAM lists the jobs that wait for a job, followed by the other jobs that the job's
+ * failure would cancel. The result is a u16 count, the rows, and a u8 that is 1 if the search has
+ * stopped after DOWNSTREAM_EDGES_MAX dependencies. */
+struct query_downstream {
+    struct kth_id id;
+};
+#define FIELDS_query_downstream(F) F(id, id)
+
+struct downstream_row {
+    struct kth_id id;
+    struct slice queue;
+    struct slice task; /* The job's label, or else its `worker`. */
+    bool is_direct;
+    bool is_cancelled; /* The job is cancelled if the queried job is cancelled or discarded. */
+};
+#define FIELDS_downstream_row(F) \
+    F(id, id), F(slice16, queue), F(slice16, task), F(flag, is_direct), F(flag, is_cancelled)
+
+void downstream_row_encode(struct buffer *to, const struct downstream_row *it);
+bool downstream_row_next(struct reader *from, struct downstream_row *row_out);
+
 #endif

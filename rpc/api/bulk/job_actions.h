@@ -27,6 +27,10 @@ struct job_action {
     void (*encode)(struct fields *fields, struct job_action_row *row, struct buffer *to);
 };
 
+/* Returns dead letters to their source queues. This action needs a filter and has no `encode`,
+ * because its command depends on the listed job. */
+extern const struct job_action job_action_redrive;
+
 /* Returns the action called @name, or NULL. */
 const struct job_action *job_action_find(const char *name);
 

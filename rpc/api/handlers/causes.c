@@ -15,6 +15,7 @@ static bool put_cause(struct json_out *out, struct reader *reader)
         json_add_text(out, "cause", slice_text(cause_name(row.cause)));
         json_add_text(out, "message", slice_text(cause_text(&row, text)));
     }
+    if (row.cause == CAUSE_NO_WORKER && row.count > 0) json_add_bool(out, "dead_letter", true);
     if (row.until_ms != 0) json_add_u64(out, "until_at_ms", row.until_ms);
     if (!kth_id_is_zero(&row.job)) json_add_id(out, "job", &row.job);
     json_close_object(out);

@@ -52,6 +52,7 @@ static bool put_schedule(struct json_out *out, const struct schedule_row *row,
 {
     json_open_object(out);
     bool good = add_schedule(out, row, form, unpacked);
+    if (!form.row) json_add_u64(out, "revision", row->revision);
     json_close_object(out);
     return good;
 }

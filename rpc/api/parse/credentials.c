@@ -93,11 +93,14 @@ static bool join_halves(struct slice half, const char *page, struct token *token
     return good;
 }
 
-bool credentials_split(const struct token *token, struct credentials_halves *halves_out)
+bool credentials_split(const struct token *token, struct slice cookie,
+                       struct credentials_halves *halves_out)
 {
     uint8_t one[SECRET_RANDOM_MAX];
     uint8_t other[SECRET_RANDOM_MAX];
-    if (token->size > sizeof one || !secret_random(one, token->size)) return false;
+    if (token->size > sizeof one) return false;
+    bool is_kept = cookie.size == 2 * token->size && cursor_read_into(cookie, one);
+    if (!is_kept && !secret_random(one, token->size)) return false;
     for (size_t i = 0; i < token->size; i++) {
         other[i] = one[i] ^ (uint8_t)token->text[i];
     }

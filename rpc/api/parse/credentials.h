@@ -3,7 +3,7 @@
  * Browsers send a cookie to every port of a host, so other programs on the host can read it. The
  * cookie therefore holds only one half of the token. The dashboard page holds the other half, in
  * browser storage that only this origin can read. Neither half alone reveals anything about the
- * token. Nodes store nothing about the session, so it works on every node behind the same host name
+ * token. Nodes store nothing about the session, so it works on every node behind the same origin
  * and ends when the token expires. */
 #ifndef KTH_RPC_API_PARSE_CREDENTIALS_H
 #define KTH_RPC_API_PARSE_CREDENTIALS_H
@@ -39,9 +39,11 @@ struct credentials_halves {
     char page[CREDENTIALS_HALF_SIZE];
 };
 
-/* Splits @token into two random-looking halves. Returns false if the system provides no random
+/* Splits @token into two random-looking halves. Keeps the browser's @cookie half if it fits, because
+ * the sessions on the host's other ports depend on it. Returns false if the system provides no random
  * bytes or @token is too long. */
-bool credentials_split(const struct token *token, struct credentials_halves *halves_out);
+bool credentials_split(const struct token *token, struct slice cookie,
+                       struct credentials_halves *halves_out);
 
 /* Returns the half of the access token that the request's cookie holds, or an empty slice if there
  * is none. */

@@ -6,11 +6,11 @@
 #include "rpc/json/settings_dump.h"
 #include "rpc/json/user_input.h"
 
-enum { CRON, ZONE, MISSED, SKIP_OVERLAP, JOB, DRY, NAME, PAUSED, RECORD, KEYS };
+enum { CRON, ZONE, MISSED, SKIP_OVERLAP, JOB, DRY, REVISION, NAME, PAUSED, RECORD, KEYS };
 _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 
-static const char *const keys[KEYS] = {"cron", "zone", "missed", "skip_overlap", "job",
-                                       "dry",  "name", "paused", "record"};
+static const char *const keys[KEYS] = {"cron", "zone",     "missed", "skip_overlap", "job",
+                                       "dry",  "revision", "name",   "paused",       "record"};
 
 const char *const schedule_missed_words[] = {"skip", "once", "all", NULL};
 
@@ -50,6 +50,10 @@ bool schedule_read(struct slice object, struct slice name, struct buffer *texts,
     fields_init(&fields, object, keys, NAME, texts);
     bool dry = field_bool(&fields, DRY, false);
     struct command_schedule_set set = read_set(&fields, name);
+    if (field_is_given(&fields, REVISION)) {
+        set.revision = field_number(&fields, REVISION, 0, INT64_MAX, 0);
+        if (set.revision == 0) set.revision = SCHEDULE_REVISION_ABSENT;
+    }
     if (dry) {
         const struct query_node query = {
             .about = NODE_ABOUT_TIMES, .cron = set.cron, .zone = set.zone};

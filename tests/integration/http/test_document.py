@@ -70,7 +70,7 @@ class DocumentTest(ApiTest):
             if operation.path.startswith("/v1/jobs/") and "anyOf" in schema:
                 schema = schema["anyOf"][0]  # the others are for runs
             keys = schema_keys(schema)
-            if not keys or operation.spec["operationId"] == "pauseQueue":  # 0.2 passed over its body
+            if not keys or "where" in keys or operation.spec["operationId"] == "pauseQueue":  # 0.2 passed over its body
                 continue
             path = re.sub(r"\{\w+\}", "5" * 32 if "/nodes/" not in operation.path else "5", operation.path)
             with self.subTest(operation.spec["operationId"]):

@@ -44,6 +44,13 @@ class SchedulesTest(ApiTest):
         self.assertEqual((shown["cron"], shown["zone"], shown["missed"]), ("0 3 * * *", "Europe/Berlin", "once"))
         self.assertEqual((shown["job"]["args"], shown["skip_overlap"]), ({"of": "yesterday"}, False))
 
+    def test_a_revision_rejects_a_change_to_another_revision(self):
+        revision = self.put(201, revision=0)["revision"]
+        self.assertEqual(self.good(get(self.path))["revision"], revision)
+        self.put(cron="0 3 * * *", revision=revision)
+        for old in 0, revision:
+            self.refused(send("PUT", self.path, {**self.keys, "revision": old}), 409, "conflict")
+
     def test_what_is_shown_can_be_sent_back(self):
         job = {"worker": "night", "queue": self.queue, "unique_key": "night", "unique_replace": True, "tags": ["a"]}
         self.put(201, job=job)

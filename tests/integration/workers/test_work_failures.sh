@@ -138,7 +138,7 @@ passed 'a worker that cannot run commands pauses, and leaves the jobs to others'
 
 job=$(enqueue words --max-attempts 1)
 "$kathikon" work --queue words --max-jobs 1 2>"$scratch/worker" \
-  --exec 'printf "first\nDatei »Müller.pdf« fehlt / ファイル \377\033\n" >&2; exit 3' || fail work
+  --exec 'printf "\033[1;31mfirst\033[0m\nDatei »Müller.pdf« fehlt / ファイル \377\033\n" >&2; exit 3' || fail work
 expect_text "$scratch/worker" "job $job: attempt 1 of 1 failed: exit code 3: Datei »Müller.pdf« fehlt / ファイル ??"
 [ "$(field "$job" '.errors[0].reason')" = $'exit code 3: first\nDatei »Müller.pdf« fehlt / ファイル ??' ] ||
   fail "the reason is $(field "$job" '.errors[0].reason')"

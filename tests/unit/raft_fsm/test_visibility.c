@@ -139,6 +139,9 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_ERROR_TYPES:
     case QUERY_ERRORS: command_encode_search(to, type, &search); return true;
     case QUERY_CAUSE: command_encode_query_cause(to, &(struct query_cause){job.id}); return true;
+    case QUERY_DOWNSTREAM:
+        command_encode_query_downstream(to, &(struct query_downstream){job.id});
+        return true;
     case QUERY_CAUSES:
         command_encode_query_causes(to, &(struct query_causes){.limit = 9, .queue = name});
         return true;
@@ -227,7 +230,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 27);
+    assert_int_equal(asked, 28);
     buffer_release(&unknown);
 }
 
@@ -312,6 +315,9 @@ TEST(a_scheduled_dependent_is_reported_only_for_its_own_visible_queue)
     assert_true(has_dependents(fx, "", NULL));
     assert_false(has_dependents(fx, "mail.in", NULL));
     assert_false(has_dependents(fx, "", &as));
+    (void)ask_for_one(fx_query(fx), QUERY_DOWNSTREAM, OPEN, slice_of(NULL, 0));
+    assert_true(has(ask(fx, NULL), spec.id.bytes, KTH_ID_BYTES));
+    assert_false(has(ask(fx, &as), spec.id.bytes, KTH_ID_BYTES));
     command_encode_cancel(fx_next(fx), &(struct command_cancel){.id = upstream});
     assert_int_equal(fx_apply(fx), KTH_OK);
     assert_false(has_dependents(fx, "", NULL));

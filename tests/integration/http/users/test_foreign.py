@@ -27,6 +27,7 @@ PATCH  /v1/jobs/%MINE%                         xxxx-  {"queue": "fb"}
 GET    /v1/jobs/%RUNNING%?wait_ms=1            ??x?-
 GET    /v1/jobs/%RUNNING%/before               x???-
 GET    /v1/jobs/%RUNNING%/cause                x?x?-
+GET    /v1/jobs/%RUNNING%/dependents           x?x?-
 POST   /v1/batches                             ?xxx-  {"outer": "%BATCH%"}
 POST   /v1/batches                             ?xxx-  {"outer": "%PLAIN%"}
 POST   /v1/batches                             xxxx-  {"job": {"worker": "w", "queue": "fb"}}

@@ -38,6 +38,7 @@ POST   /v1/jobs/claim                         -xx.xxxxxxx.-x  {{"queues": ["a"]}
 GET    /v1/jobs/{JOB}                         -.x..?x??...-.
 GET    /v1/jobs/{JOB}/before                  -.x..?x??...-.
 GET    /v1/jobs/{JOB}/cause                   -.xx.?xx?...-.
+GET    /v1/jobs/{JOB}/dependents              -.xx.?xx?...-.
 PATCH  /v1/jobs/{JOB}                         -xxx.xxx?x..-x  {{"priority": 1}}
 DELETE /v1/jobs/{JOB}                         -xxx.xxx?x..-x
 POST   /v1/jobs/{JOB}/complete                -xx.xxx?xxx.-x  {{"token": "99999"}}
@@ -63,6 +64,7 @@ POST   /v1/jobs/retry                         -xxx.xxx?x..-.  {{"jobs": [{{"id":
 POST   /v1/jobs/rerun                         -xxx.xxx?x..-.  {{"jobs": [{{"of": "{JOB}"}}]}}
 POST   /v1/jobs/change                        -xxx.xxx?x..-x  {{"jobs": [{{"id": "{JOB}", "priority": 1}}]}}
 POST   /v1/jobs/delete                        -xxx.xxx?x..-x  {{"jobs": [{{"id": "{JOB}"}}]}}
+POST   /v1/jobs/redrive                       -.xx.?xx?...-.  {{"where": {{"state": "available", "queue": "a"}}, "dry": true}}
 GET    /v1/queues                             -.xx..xx....-.
 POST   /v1/queues?import=true                 -xxx.xxxxx..-x  LINES {{"name": "a"}}
 POST   /v1/queues/pause                       -xxx.xxxxx..-.  {{"queues": ["a"]}}

@@ -11,6 +11,7 @@ from planted import MAILER, MARKER, ONCALL, OWNER, QUEUE, ROOT, WRONG_GUESS, Pla
 # Every row of command_table.h needs a decision for the user `operate:pay.*`.
 ALLOWED = """COMMAND_CANCEL COMMAND_RETRY COMMAND_RERUN COMMAND_ACTIONS COMMAND_DEAD COMMAND_QUEUE_SET COMMAND_QUEUE_PAUSE COMMAND_SCHEDULE_PAUSE
     COMMAND_SCHEDULE_RESUME QUERY_QUEUES QUERY_QUEUE QUERY_QUEUE_FACTS QUERY_PAUSE QUERY_GROUPS QUERY_ERRORS QUERY_ERROR_TYPES QUERY_CAUSE QUERY_CAUSES
+    QUERY_DOWNSTREAM
     QUERY_DEPENDENTS QUERY_EVENTS QUERY_USERS QUERY_CLUSTER QUERY_LOST_MEMBERS QUERY_VITALS QUERY_HISTORY QUERY_QUEUE_HISTORY QUERY_TASKS""".split()
 HIDING = """QUERY_JOB QUERY_JOB_ROW QUERY_WAIT QUERY_HOLDER QUERY_JOBS QUERY_DEAD QUERY_SEARCH QUERY_FIND QUERY_MEMBERS QUERY_BEFORE QUERY_SCHEDULE
     QUERY_SCHEDULES QUERY_BATCH QUERY_BATCHES""".split()
@@ -97,7 +98,7 @@ class ProtocolTest(PlantedTest):
         jobs, batches = ([bytes.fromhex(one) for one in ids] for ids in (self.jobs, self.batches))
         page, queue, template = pack("<IH", 100, 0), texts(QUEUE), encode("COMMAND_ENQUEUE", new_job(b"\xff" * 16))
         match name.removeprefix("COMMAND_"):
-            case "QUERY_JOB" | "QUERY_JOB_ROW" | "QUERY_CAUSE" | "QUERY_EXPORT" | "QUERY_CHECKPOINT" | "DELETE": return jobs
+            case "QUERY_JOB" | "QUERY_JOB_ROW" | "QUERY_CAUSE" | "QUERY_DOWNSTREAM" | "QUERY_EXPORT" | "QUERY_CHECKPOINT" | "DELETE": return jobs
             case "FAIL" | "SNOOZE" | "RELEASE" | "EXTEND" | "PROGRESS" | "CHECKPOINT": return [job + golden(name)[16:] for job in jobs]
             case "CANCEL" | "RETRY": return [job + b"\0" for job in jobs]
             case "CHANGE": return [job + pack("<B10x", mask) + texts(to) for job in jobs for mask, to in ((1, ""), (4, "mail.out"))]

@@ -61,6 +61,7 @@
     X(query_vitals)         \
     X(query_claimers)       \
     X(query_dependents)     \
+    X(query_downstream)     \
     X(query_usage)          \
     X(level)                \
     X(room)                 \
@@ -160,6 +161,7 @@
     X(result_tasks)        \
     X(result_claimers)     \
     X(result_dependents)   \
+    X(result_downstream)   \
     X(result_usage)        \
     X(result_opened)       \
     X(result_wish)         \

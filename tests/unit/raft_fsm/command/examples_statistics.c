@@ -113,6 +113,22 @@ void example_result_dependents(struct buffer *to)
     result_end(to, begin);
 }
 
+void example_query_downstream(struct buffer *to)
+{
+    command_encode_query_downstream(to, &(struct query_downstream){.id = example_id(0xA1)});
+}
+
+void example_result_downstream(struct buffer *to)
+{
+    const struct downstream_row row = {example_id(0xA2), slice_text("mail"), slice_text("send"),
+                                       false, true};
+    size_t begin = result_begin(to, QUERY_DOWNSTREAM);
+    buffer_put_u16(to, 1);
+    downstream_row_encode(to, &row);
+    buffer_put_u8(to, 0);
+    result_end(to, begin);
+}
+
 void example_query_usage(struct buffer *to)
 {
     command_encode_query_plain(to, QUERY_USAGE);
@@ -244,6 +260,16 @@ static bool tasks_read(struct reader *body)
     return reader_done(body);
 }
 
+static bool downstream_read(struct reader *body)
+{
+    struct downstream_row row;
+    for (uint16_t left = read_u16(body); left > 0; left--) {
+        if (!downstream_row_next(body, &row)) return false;
+    }
+    (void)read_u8(body);
+    return reader_done(body);
+}
+
 bool figures_result_read(uint16_t type, struct slice bytes)
 {
     struct reader body;
@@ -255,6 +281,7 @@ bool figures_result_read(uint16_t type, struct slice bytes)
     if (type == QUERY_CLAIMERS) return claimers_read(&body);
     if (type == QUERY_USAGE) return usage_result_decode(bytes, &usage) == KTH_OK;
     if (type == QUERY_DEPENDENTS) return dependents_result_decode(bytes, &dependents) == KTH_OK;
+    if (type == QUERY_DOWNSTREAM) return downstream_read(&body);
     if (type == QUERY_TASKS) return tasks_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);
     for (uint16_t left = read_u16(&body); left > 0; left--) {

@@ -142,6 +142,7 @@ static bool decode_whole(struct slice result)
                KTH_OK;
     case QUERY_CLAIMERS:
     case QUERY_DEPENDENTS:
+    case QUERY_DOWNSTREAM:
     case QUERY_USAGE:
     case QUERY_ERRORS:
     case QUERY_TASKS:

@@ -100,7 +100,7 @@ TEST(a_browser_shows_two_halves_and_neither_alone_is_worth_anything)
     struct token got;
     memcpy(token.text, TOKEN, token.size);
     for (size_t i = 0; i < 2; i++) {
-        assert_true(credentials_split(&token, &halves[i]));
+        assert_true(credentials_split(&token, slice_text(HALF), &halves[i]));
     }
     assert_string_not_equal(halves[0].cookie, halves[1].cookie);
     (void)snprintf(cookie, sizeof cookie, "a=1; kathikon=%s", halves[0].cookie);
@@ -116,6 +116,15 @@ TEST(a_browser_shows_two_halves_and_neither_alone_is_worth_anything)
     assert_int_equal(credentials_read(&head, &got), CREDENTIALS_NONE);
     head.page = halves[0].cookie;
     assert_int_equal(credentials_read(&head, &got), CREDENTIALS_NONE);
+}
+
+TEST(a_second_login_keeps_the_cookie_of_the_first)
+{
+    const struct token token = {.text = "kth_1", .size = 5};
+    struct credentials_halves halves;
+    assert_true(credentials_split(&token, slice_text(HALF), &halves));
+    assert_string_equal(halves.cookie, HALF);
+    assert_string_equal(halves.page, PAGE);
 }
 
 /* Pieces of headers in any order: what is taken is a token, whatever stood there. */

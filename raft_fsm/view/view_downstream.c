@@ -1,0 +1,87 @@
+/* view_downstream.c - Lists the jobs that wait for a job, and those that its failure would cancel. */
+#include "raft_fsm/command/job_label.h"
+#include "raft_fsm/view/view.h"
+#include "raft_fsm/view/visibility.h"
+
+struct dependent {
+    uint32_t slot;
+    bool is_direct;
+    bool is_cancelled;
+};
+
+/* A breadth-first search of the dependency graph. */
+struct search {
+    const struct fsm *fsm;
+    uint32_t edges; /* The number of visited edges. */
+    bool is_partial;
+    uint32_t count;
+    struct dependent found[DOWNSTREAM_EDGES_MAX];
+};
+
+static void add(struct search *search, uint32_t slot, bool is_direct)
+{
+    struct job_after after;
+    const struct slice options = job_payload(job_at(&search->fsm->jobs, slot)).options;
+    bool is_cancelled = job_after_find(options, &after) && after.failed == JOB_AFTER_CANCEL;
+    if (!is_direct && !is_cancelled) return;
+    for (uint32_t i = 0; i < search->count; i++) {
+        if (search->found[i].slot == slot) return;
+    }
+    search->found[search->count++] = (struct dependent){slot, is_direct, is_cancelled};
+}
+
+static void add_dependents(struct search *search, uint32_t upstream, bool is_direct)
+{
+    const struct dependency_table *table = &search->fsm->dependencies;
+    uint32_t group = dependency_table_group(table, upstream);
+    if (group == SLOT_NONE) return;
+    for (enum dependency_list list = DEPENDENTS_PLAIN; list <= DEPENDENTS_PATIENT; list++) {
+        uint32_t edge = dependency_group_at(table, group)->list[list].first;
+        for (; edge != SLOT_NONE && search->edges < DOWNSTREAM_EDGES_MAX; search->edges++) {
+            add(search, dependency_edge_at(table, edge)->dependent, is_direct);
+            edge = slot_list_next(dependency_edge_links(table), edge);
+        }
+        if (edge != SLOT_NONE) search->is_partial = true;
+    }
+}
+
+static void put_row(const struct fsm *fsm, const struct dependent *dependent, struct buffer *out)
+{
+    uint8_t label[KTH_WORKER_NAME_MAX];
+    const struct job *job = job_at(&fsm->jobs, dependent->slot);
+    const struct job_payload payload = job_payload(job);
+    const struct downstream_row row = {.id = job->id,
+                                       .queue = queue_name(&fsm->queues, job->queue),
+                                       .task = job_label(payload.options, payload.worker, label),
+                                       .is_direct = dependent->is_direct,
+                                       .is_cancelled = dependent->is_cancelled};
+    downstream_row_encode(out, &row);
+}
+
+void view_downstream(const struct fsm *fsm, const struct query_downstream *query,
+                     const struct fsm_visibility *visible, struct buffer *out)
+{
+    struct search search = {.fsm = fsm};
+    uint32_t slot = job_table_find(&fsm->jobs, &query->id);
+    if (slot == SLOT_NONE || job_at(&fsm->jobs, slot)->state == JOB_GONE) {
+        result_encode_status(out, QUERY_DOWNSTREAM, KTH_ERR_NOT_FOUND, "no job has that id");
+        return;
+    }
+    add_dependents(&search, slot, true);
+    size_t begin = result_begin(out, QUERY_DOWNSTREAM);
+    size_t count_at = out->size;
+    uint16_t rows = 0;
+    buffer_put_u16(out, 0);
+    for (uint32_t i = 0; i < search.count; i++) {
+        const struct dependent *dependent = &search.found[i];
+        if (dependent->is_cancelled) add_dependents(&search, dependent->slot, false);
+        if (visibility_has_queue(visible, fsm, job_at(&fsm->jobs, dependent->slot)->queue)) {
+            put_row(fsm, dependent, out);
+            rows++;
+        }
+    }
+    buffer_put_u8(out, search.is_partial);
+    fsm_step(fsm, search.edges);
+    if (!out->failed) put_u16(out->data + count_at, rows);
+    result_end(out, begin);
+}
