@@ -5,7 +5,10 @@ import {write} from "./place.js";
 import {hex} from "./words.js";
 
 // Creates the error for a failed request. Its message is shown to the user.
-const problem = (message, status, code) => Object.assign(new Error(message), {status, code});
+const problem = (message, status, more) => Object.assign(new Error(message), {status, ...more});
+
+// app.js replaces this function, which learns whether the node responds.
+export const contact = {report() {}};
 
 let skew_ms = 0;
 
@@ -38,24 +41,36 @@ function who() {
   return shown;
 }
 
+const RESPONSE_MS = 6000; // Polls are two seconds apart, so a page notices a hung node within eight seconds.
+const BODY_MS = 60000;
+
+async function fetch_in_time(url, options) {
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), RESPONSE_MS);
+  const signal = AbortSignal.any([options.signal, late.signal, AbortSignal.timeout(BODY_MS)]);
+  return fetch(url, {...options, signal}).finally(() => clearTimeout(timer));
+}
+
+// Sends a request. Only a polled read has a `signal`, and only such a request times out, because a change or a backup can take long.
 async function request(method, url, body, signal, accept = "application/json") {
   const options = {method, signal, headers: {Accept: accept, "Kathikon-Accept-Hidden": true, ...who()}};
   if (body !== undefined) {
     options.headers["Content-Type"] = "application/json";
     options.body = JSON.stringify(body);
   }
-  let response;
-  try {
-    response = await fetch(url, options);
-  } catch (error) {
-    if (error.name === "AbortError") throw error;
-    throw problem("This node is not responding.", 0);
-  }
+  const response = await (signal ? fetch_in_time(url, options) : fetch(url, options)).catch(() => {
+    signal?.throwIfAborted();
+    if (signal) contact.report(false);
+    throw problem("This node is not responding.", 0, {is_silent: true});
+  });
+  const told = response.ok ? {} : await response.json().catch(() => ({}));
+  const is_silent = response.status >= 502 && !told.type; // A proxy has responded instead of the node.
+  if (signal) contact.report(!is_silent);
   learn_time(response);
   if (response.ok) return response;
-  const told = await response.json().catch(() => ({}));
   const words = told.detail || told.title || "The node returned HTTP status " + response.status;
-  throw problem(words.charAt(0).toUpperCase() + words.slice(1) + (/[.!?]$/.test(words) ? "" : "."), response.status, told.type?.split(":").pop());
+  throw problem(words.charAt(0).toUpperCase() + words.slice(1) + (/[.!?]$/.test(words) ? "" : "."), response.status,
+    {code: told.type?.split(":").pop(), field: told.field, done: told.done, is_silent});
 }
 
 const SETTLES_MS = 3000;
@@ -65,7 +80,7 @@ export let changed_ms = 0; // When this page last sent a change.
 async function read(path, query, signal, accept) {
   const ask = (how) => request("GET", address(path, {...how, ...query}), undefined, signal, accept);
   if (Date.now() - changed_ms > SETTLES_MS) return ask({stale: true});
-  return ask({timeout_ms: 2000}).catch(() => ask({stale: true}));
+  return ask({timeout_ms: 2000}).catch((error) => (error.is_silent ? Promise.reject(error) : ask({stale: true})));
 }
 
 // Reads data that only the leader has.
@@ -115,13 +130,24 @@ export async function save(url, download) {
 
 export const new_id = () => hex(crypto.getRandomValues(new Uint8Array(16)));
 
+// Sends a request that has a body but changes no data, such as a dry run.
+export const inquire = async (method, path, body, query) => (await request(method, address(path, query), body)).json();
+
+export const UNKNOWN = "The outcome is unknown, so check whether the change took effect before you repeat it.";
+
+// Sends a change. An error has `is_unknown` if the change may have taken effect.
 export async function send(method, path, body, query) {
-  const answer = await (await request(method, address(path, query), body)).json();
-  changed_ms = Date.now();
-  return answer;
+  try {
+    return await inquire(method, path, body, query);
+  } catch (error) {
+    if (error.done === "no" || error.status < 500 && !error.is_silent && !error.done) throw error;
+    const why = error.done ? `The node reported: ${error.message}` : "The node's response did not arrive.";
+    throw problem(`${UNKNOWN} ${why}`, error.status ?? 0, {code: error.code, is_unknown: true, why});
+  } finally {
+    changed_ms = Date.now();
+  }
 }
 
-const UNCERTAIN = [0, 500, 502, 503, 504]; // After these statuses, a change may have taken effect. 0 means that no response arrived.
 const REPEAT_MS = 10 * 60000; // The cluster remembers an id at least this long. A later identical request means a new job.
 let unconfirmed = []; // {key, id, sent_ms} for each recent request whose job may exist.
 
@@ -140,7 +166,8 @@ export async function create_job(path, body = {}, intent = {}) {
     return answer;
   } catch (error) {
     if (error.code === "conflict") forget();
-    if (!UNCERTAIN.includes(error.status ?? 0)) throw error;
-    throw problem(`${error.message} The job may have been enqueued. To avoid a second job, try again without reloading this page.`, error.status);
+    if (!error.is_unknown) throw error;
+    throw problem("The outcome is unknown. The job may have been enqueued. To avoid a second job, try again without reloading this page. " +
+      error.why, error.status);
   }
 }

@@ -1,6 +1,6 @@
 // The application shell: routing, the layout that all pages share, and the polling of cluster-wide data.
-import {ask, clock, clock_text, draw, el, get, get_text, go, held, keep, link, may, may_open, now, place, release_rows, say, send, sign, site,
-  STATES, zone_name} from "./kit.js";
+import {ask, clock, clock_text, contact, draw, el, get, get_text, go, held, inquire, keep, link, may, may_open, now, place, release_rows, say,
+  sign, site, STATES, zone_name} from "./kit.js";
 import {batch, batches} from "./batches.js";
 import {sum} from "./chart.js";
 import cluster from "./cluster.js";
@@ -14,7 +14,7 @@ import {poll} from "./poll.js";
 import {failing, incident, judge, read_metrics, recent} from "./problems.js";
 import queue from "./queue.js";
 import queues, {add_notes, load_queues} from "./queues.js";
-import {run_bar} from "./run.js";
+import {abandon_run, run_bar} from "./run.js";
 import {schedule, schedules} from "./schedules.js";
 import {add_causes, load_unknown_tasks} from "./serving.js";
 import {task, tasks} from "./tasks.js";
@@ -101,27 +101,42 @@ async function sign_in() {
   if (document.querySelector("dialog")) return;
   const is_in = await ask({title: "Sign in", button: "Sign in", fields: [{name: "token", label: "Access token", props: {type: "password"}}],
     submit: async ({token}) => {
-      keep((await send("POST", ["login"], {token: token.trim()})).session);
+      keep((await inquire("POST", ["login"], {token: token.trim()})).session);
       return true;
     }});
   if (is_in) location.reload();
 }
 
-async function sign_out() {
-  await send("DELETE", ["login"]);
+// The cookie is useless without the page's half of the session, so signing out does not need the node.
+function sign_out() {
+  const ended = inquire("DELETE", ["login"]);
   keep("");
   sessionStorage.clear();
+  removeEventListener("hashchange", open_page);
+  frame_poll.stop();
+  page_poll?.stop();
+  abandon_run();
   go([]);
-  location.reload();
+  [page, shown, trouble] = [now_page, null, "You are signed out."];
+  Object.assign(site, {me: null, cluster: null, problems: [], lost_ms: 0, said: null});
+  site.redraw();
+  ended.then(() => location.reload(), () => null);
 }
 
 function lose(error) {
   if (error.status === 401 && site.me && site.me.token) location.reload(); // Reloading clears the previous user's data.
   else if (error.status === 401) signing = signing || sign_in(); // Opens the dialog only once.
-  else if (error.status === 0 && !site.lost_ms) site.lost_ms = now();
-  if (!site.cluster) trouble = error.message;
+  if (!site.cluster && !error.is_silent) trouble = error.message;
   site.redraw();
 }
+
+contact.report = (responds) => {
+  if (responds === !site.lost_ms) return;
+  site.lost_ms = responds ? 0 : now();
+  if (responds && site.said?.is_silent) site.said = null;
+  if (responds) setTimeout(site.again);
+  site.redraw();
+};
 
 // Loads the current user, and checks whether there is any user to sign in as. That check requires full access.
 async function load_identity(signal) {
@@ -145,10 +160,9 @@ async function look(signal) {
       take(queues_seen, unknown, history, metrics);
       if (is_first && page === now_page) page_poll.again(); // The Now page loads its data by queue.
     }
-    site.lost_ms = 0;
     site.redraw();
   } catch (error) {
-    if (error.name === "AbortError") return;
+    if (signal.aborted) return;
     lose(error);
     throw error;
   }
@@ -195,7 +209,7 @@ async function load(at, signal) {
     if (signal.aborted) return;
     const is_temporary = error.status === 429 || error.status >= 500;
     if (is_temporary && shown?.at === at) site.said = site.said ?? {text: NOT_REFRESHED + error.message, is_bad: true};
-    else if (error.status !== 0) trouble = error.message;
+    else if (!error.is_silent) trouble = error.message;
     site.redraw();
     throw error;
   }
@@ -244,7 +258,7 @@ function side() {
 
 function banner() {
   const node = site.cluster && site.cluster.nodes.find((one) => one.self);
-  const words = site.lost_ms ? `This node has not responded since ${clock_text(site.lost_ms)}. The data on this page may be out of date.` :
+  const words = site.lost_ms ? `${node ? "Node " + node.id : "This node"} has not responded since ${clock_text(site.lost_ms)}. The data on this page may be out of date.` :
     page !== now_page && held() && `The cluster has no leader, so changes are disabled. This page shows the last known state of node ${node.id}.`;
   return words && el("div.problem.critical", {key: "banner"}, sign("critical"), el("p.words", words));
 }

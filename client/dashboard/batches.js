@@ -5,7 +5,7 @@ import {parts} from "./chart.js";
 import {attempts, job_title} from "./job.js";
 import {tabs} from "./jobs.js";
 import {load_preview} from "./preview.js";
-import {start_run} from "./run.js";
+import {CANCELS_DEPENDENTS, start_run} from "./run.js";
 
 const CANCELLED = 4294967295; // The value of `need` in a cancelled batch.
 const STATUS = {open: "Open", closed: "Closed", succeeded: "Succeeded", failed: "Failed"};
@@ -41,19 +41,28 @@ export const batches = {
 
 const PAGE = 25;
 const REST_FACTOR = 20; // Filtering a large batch is slow, so the next search waits this many times as long as the last one took.
-const members = {}; // The last page: {key, jobs, next, loaded_ms, stale_ms}.
+const members = {}; // The last page: {key, jobs, next, failed, loaded_ms, stale_ms}.
 
 const state_of = (at) => (Object.hasOwn(STATES, at.query.state) ? at.query.state : "");
 
-async function load_members(at, signal) {
+const FAILED = ["discarded", "cancelled"];
+
+// Returns the states that have members to retry. The counts of a finished batch are final, so they do not show retries.
+async function load_failed(one, signal) {
+  const found = await Promise.all(FAILED.map((name) => one[name] > 0 && one.ended_at_ms && find_members({batch: one.id, state: name}, 1, {}, signal)));
+  return FAILED.filter((name, i) => !found[i] || found[i].jobs.length > 0 || found[i].next);
+}
+
+async function load_members(at, one, signal) {
   const key = link(at.path, at.query);
   const start_ms = Date.now();
   if (members.key === key && start_ms < members.stale_ms && changed_ms < members.loaded_ms) return {...members};
   const position = {cursor: at.query.cursor, skip: Math.max(0, parseInt(at.query.skip) || 0)};
   const {jobs, next} = await find_members({batch: at.path[1], state: state_of(at)}, PAGE, position, signal);
+  const failed = await load_failed(one, signal);
   const stale_ms = start_ms + REST_FACTOR * (Date.now() - start_ms);
   const rows = await Promise.all(jobs.map(async (job) => ({...job, preview: await load_preview(job, signal)})));
-  return {...Object.assign(members, {key, jobs: rows, next, loaded_ms: start_ms, stale_ms})};
+  return {...Object.assign(members, {key, jobs: rows, next, failed, loaded_ms: start_ms, stale_ms})};
 }
 
 function outcome(job) {
@@ -89,10 +98,16 @@ function members_section(at, one) {
 
 const is_callback_due = (one) => Boolean(one.job && one.ended_at_ms) && (one.when === "ended" || one.when === one.state);
 
+// From feature level 10, the cluster stores the callback job of a failed batch as cancelled.
+const is_callback_withheld = (one) => Boolean(one.job) && one.state === "failed" && one.when === "succeeded" && one.need !== CANCELLED;
+
 function callback_section(one) {
   const job = one.callback;
   const condition = {ended: "finishes", succeeded: "succeeds", failed: "fails"}[one.when];
-  if (job) return section("Callback job", table({label: "Callback job", columns: MEMBER_COLUMNS, rows: [job]}));
+  if (job) {
+    return section("Callback job", table({label: "Callback job", columns: MEMBER_COLUMNS, rows: [job]}), is_callback_withheld(one) &&
+      job.state === "cancelled" && note("The job was cancelled, because the batch failed. Retry it on its page after the members have completed."));
+  }
   return section("Callback job", el("p", el("b", one.job.worker), " ", quiet(
     is_callback_due(one) ? "was enqueued, but the job has been deleted or you cannot inspect its queue." :
       one.need === CANCELLED ? "will not run, because the batch was cancelled." :
@@ -100,7 +115,7 @@ function callback_section(one) {
 }
 
 async function load_callback(one, signal) {
-  const job = is_callback_due(one) && await get_known(["jobs", one.job_id], signal);
+  const job = (is_callback_due(one) || is_callback_withheld(one)) && await get_known(["jobs", one.job_id], signal);
   return job && {...job, preview: await load_preview(job, signal)};
 }
 
@@ -108,8 +123,8 @@ async function load_callback(one, signal) {
 
 const cancel = (batch) => ask({
   title: "Cancel this batch?", button: "Cancel the batch", is_danger: true,
-  body: "All unfinished members are cancelled, and workers are asked to cancel the executing ones. The batch accepts no more jobs, " +
-    "and its callback job will not run.",
+  body: "All unfinished members are cancelled, also in nested batches, and workers are asked to cancel the executing ones. " +
+    "The batch accepts no more jobs, and its callback job will not run. " + CANCELS_DEPENDENTS,
   submit: () => send("POST", ["batches", batch.id, "cancel"], {}),
   said: () => "The batch was cancelled.",
 });
@@ -123,7 +138,7 @@ const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: 
 function buttons(one) {
   const on = one.job && one.job.queue;
   return bar(
-    may_apply("retry") && ["discarded", "cancelled"].map((name) => one[name] > 0 &&
+    may_apply("retry") && one.page.failed.map((name) => one[name] > 0 &&
       button(`Retry ${name} jobs…`, () => retry(one, name), {needs: "operate", class: name === "discarded" && "main"})),
     one.state === "open" && button("Close", () => act("The batch was closed.", "POST", ["batches", one.id, "close"]), {needs: "enqueue", on}),
     !one.ended_at_ms && one.need !== CANCELLED && button("Cancel…", () => cancel(one), {class: "careful", on}),
@@ -135,7 +150,7 @@ export const batch = {
   kind: "Batch",
   async load(at, signal) {
     const one = await get(["batches", at.path[1]], null, signal);
-    const [page, callback] = await Promise.all([load_members(at, signal), load_callback(one, signal)]);
+    const [page, callback] = await Promise.all([load_members(at, one, signal), load_callback(one, signal)]);
     return {...one, page, callback};
   },
   view: (at, one) => [

@@ -1,9 +1,8 @@
 // The Cluster page, with a card for each node and the membership operations.
-import {act, ask, bar, button, bytes, count, done, drop, el, facts, get, lead_in, many, may, note, now, save, say, section,
+import {act, ask, bar, button, bytes, complain, count, done, drop, el, facts, get, lead_in, many, may, note, now, save, section,
   send, sign, site, span, table, tag, under} from "./kit.js";
-import {DIVERGED, LIMITS, is_up, kind_text, one, start_command} from "./problems.js";
+import {DIVERGED, LIMITS, is_hung, is_up, kind_text, one, raise_text, start_command} from "./problems.js";
 
-const OLD_MS = 15000; // Each node reports its statistics every 5 s.
 const ROLES = {voter: "voter", standby: "standby", joining: "catching up"};
 
 function add() {
@@ -30,17 +29,24 @@ function replace(node) {
 const remove = (node) => drop(`Remove node ${node.id}?`, "Remove", "The node leaves the cluster permanently, and its data is no longer used.",
   ["nodes", node.id], () => done(`Node ${node.id} was removed.`));
 
-// Returns the rows for a node's latest statistics.
-function vitals(told) {
+// Returns the rows for a node's latest statistics, which were loaded at `at_ms`.
+function vitals(told, answers, at_ms) {
   return [
     ["Disk", `${bytes(told.disk_free_bytes)} of ${bytes(told.disk_bytes)} free`], ["Memory", bytes(told.memory_bytes)],
     ["Log writes", told.log_write_p99_us ? `${span(told.log_write_p99_us / 1000)} (p99)` : "no recent writes"],
-    ["Version", told.version], ["Uptime", span(now() - told.start_at_ms)],
-    told.age_ms > OLD_MS && ["Last seen", span(told.age_ms) + " ago"],
+    ["Version", told.version], answers ? ["Uptime", span(at_ms - told.start_at_ms)] : ["Last seen", span(told.age_ms) + " ago"],
   ];
 }
 
-function card(node, last) {
+function status_of(node) {
+  if (site.lost_ms) return node.self ? "Not responding." : "Unknown, because the node that serves this page is not responding.";
+  if (node.state === "left behind") return "Fenced off: a forced recovery created a new cluster without this node.";
+  if (node.state === "diverged") return DIVERGED;
+  if (is_up(node)) return `Online, ${ROLES[node.role]}.`;
+  return `${is_hung(node) ? "Not responding" : "Unreachable"}. On its machine, restart the node and check its log:`;
+}
+
+function card(node, last, at_ms) {
   const behind = Math.max(0, last - node.last_index);
   const answers = is_up(node);
   const is_left = node.state === "left behind";
@@ -48,16 +54,15 @@ function card(node, last) {
   const whom = `Node ${node.id}`;
   const verb = (text, onclick, kind = "") => button(text, onclick, {needs: "cluster", class: "small " + kind, whom});
   return el("li.card", {key: node.id},
-    el("h2", sign(answers && !is_diverged ? "good" : "critical"), whom, node.leader && tag("leader"),
+    el("h2", sign(site.lost_ms && !node.self ? "info" : answers && !is_diverged && !site.lost_ms ? "good" : "critical"), whom, node.leader && tag("leader"),
       node.self && tag("this node")),
-    note(is_left ? "Fenced off: a forced recovery created a new cluster without this node." : is_diverged ? DIVERGED :
-      answers ? `Online, ${ROLES[node.role]}.` : "Unreachable. On its machine, restart the node and check its log:"),
+    note(status_of(node)),
     !answers && !is_left && el("pre", {tabindex: "0", "aria-label": "Commands"}, start_command(node).text, "\njournalctl -u kathikond -n 50"),
     facts([
-      (node.self || node.last_index > 0) && ["Log", behind === 0 ? "up to date" : many(behind, "entry", "entries") + " behind"],
+      (node.self || (answers && node.last_index > 0)) && ["Log", behind === 0 ? "up to date" : many(behind, "entry", "entries") + " behind"],
       node.lag_ms > 0 && ["Replication lag", span(node.lag_ms)],
       ["Peer address", node.peer_address], ["Client address", node.client_address || "–"],
-      ...node.vitals ? vitals(node.vitals) : [],
+      ...node.vitals ? vitals(node.vitals, answers, at_ms) : [],
     ]),
     bar(
       node.leader && site.cluster?.nodes.length > 1 &&
@@ -103,10 +108,10 @@ function limits(usage) {
 
 async function load(at, signal) {
   const [cluster, usage] = await Promise.all([get(["cluster"], null, signal), get(["cluster", "usage"], null, signal).catch(() => null)]);
-  return {...cluster, usage};
+  return {...cluster, usage, at_ms: now()};
 }
 
-const back_up = () => save("v1/cluster/backup", "kathikon.backup").catch((error) => say(error.message, true));
+const back_up = () => save("v1/cluster/backup", "kathikon.backup").catch(complain);
 
 export default {
   title: () => "Cluster",
@@ -122,9 +127,11 @@ export default {
       ["Failed attempts", count(cluster.failed_total)], ["Expired leases", count(cluster.expired_total)], ["Feature level", `${cluster.level} of ${cluster.level_known}`],
     ];
     return [
-      lead_in(`${up} of ${many(cluster.nodes.length, "node is", "nodes are")} online. `, leader === null ? "There is no leader." : `Node ${leader} is the leader.`),
+      site.lost_ms ? lead_in("The state of the cluster is unknown.") :
+        lead_in(`${up} of ${many(cluster.nodes.length, "node is", "nodes are")} online. `, leader === null ? "There is no leader." : `Node ${leader} is the leader.`),
+      one(site.metrics, "feature_level_possible") > cluster.level && el("p", {key: "level"}, raise_text(site.metrics)),
       bar(button("Add a node…", add, {needs: "cluster"}), may("cluster") && el("button", {onclick: back_up}, "Download a backup")),
-      el("ul.cards", cluster.nodes.map((node) => card(node, last))),
+      el("ul.cards", cluster.nodes.map((node) => card(node, last, cluster.at_ms))),
       cluster.usage && limits(cluster.usage),
       section("Totals", facts(rows)),
     ];

@@ -2,6 +2,7 @@
 // position and typed input. Strings always become text nodes and are never parsed as HTML.
 
 const SVG = "http://www.w3.org/2000/svg";
+const ANSI = new RegExp(String.fromCharCode(27) + "\\[[0-?]*[@-~]", "g"); // A terminal's control sequence, such as a color.
 const drawn = new WeakMap(); // Maps each element to its latest description.
 
 // Describes an element, as in el("td.n", {key: job.id, onclick: open}, "text", el(...)). Classes follow the tag name after dots. The
@@ -11,7 +12,8 @@ export function el(name, ...inner) {
   const [kind, ...classes] = name.split(".");
   const has_props = inner[0] && inner[0].constructor === Object && !inner[0].children;
   const props = {class: classes.join(" ") || undefined, ...has_props && inner.shift()};
-  const children = inner.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false);
+  const children = inner.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false)
+    .map((child) => (typeof child === "string" ? child.replace(ANSI, "") : child));
   return {name: kind, props, children};
 }
 

@@ -1,6 +1,6 @@
 // The form that enqueues a new job, or a corrected copy of an existing one. Payloads are never converted to JavaScript values, which
 // would round large integers.
-import {ask, button, create_job, go, may, note, read_figure} from "./kit.js";
+import {ask, button, create_job, field_error, go, may, note, read_figure} from "./kit.js";
 
 /** @typedef {Record<string, any>} Job A job of the HTTP API, read with payloads=text. */
 /** @typedef {Record<string, string>} Values The contents of the form's fields. */
@@ -11,7 +11,7 @@ const LEFT_OUT = {unique_key: "unique key", batch: "batch", after: "dependencies
   checkpoint_text: "checkpoint", checkpoint_base64: "checkpoint"};
 
 /** Returns why the text is not JSON, or "" if it is. @param {string} text */
-function json_error(text) {
+export function json_error(text) {
   try {
     JSON.parse(text);
     return "";
@@ -19,6 +19,15 @@ function json_error(text) {
     return /** @type {Error} */ (error).message;
   }
 }
+
+/** Throws an error if the text of the field Arguments is not JSON. @param {string} text */
+export function check_json(text) {
+  const error = json_error(text);
+  if (error) throw field_error("Arguments", `not valid JSON: ${error}. Correct them, or choose the format Text.`);
+}
+
+/** Returns the tags on these lines. An unedited tag keeps its spaces. @param {string} lines @param {string[]} before */
+const tags_of = (lines, before) => lines.split("\n").map((tag) => (before.includes(tag) ? tag : tag.trim())).filter(Boolean);
 
 /** Undoes a text area's conversion of line endings to LF, as far as an edit allows. @param {string} text @param {string} original */
 function restore_line_endings(text, original = "") {
@@ -42,26 +51,26 @@ function fields_of(job) {
   return [
     {name: "worker", label: "Task", value: job.worker, props: {required: true}},
     {name: "queue", label: "Queue", value: job.queue, props: {required: true}},
-    {name: "args", label: "Arguments", kind: "area", value: job.args_base64 ?? job.args_text, props: {rows: 6, autofocus: Boolean(job.id)}},
+    {name: "args", label: "Arguments", terms: ["args_base64"], kind: "area", value: job.args_base64 ?? job.args_text, props: {rows: 6, autofocus: Boolean(job.id)}},
     {name: "format", label: "Format of the arguments", kind: "select", options: FORMATS, value: format},
-    {name: "delay", label: "Run in", props: {placeholder: "Now, or a delay such as 10 min"}},
+    {name: "delay", label: "Run in", terms: ["schedule_in_ms"], props: {placeholder: "Now, or a delay such as 10 min"}},
     {name: "priority", label: "Priority", value: String(job.priority)},
     {name: "max_attempts", label: "Maximum attempts", value: String(job.max_attempts ?? ""), props: {placeholder: "The queue's default"}},
     {name: "group", label: "Group", value: job.group},
-    {name: "tags", label: "Tags, separated by commas", value: job.tags.join(", ")},
-    {name: "meta", label: job.meta_base64 ? "Meta, as base64" : "Meta", kind: "area", value: job.meta_base64 ?? job.meta_text, props: {rows: 2}},
+    {name: "tags", label: "Tags, one per line", terms: ["tag"], kind: "area", value: job.tags.join("\n"), props: {rows: 2}},
+    {name: "meta", label: job.meta_base64 ? "Meta, as base64" : "Meta", terms: ["meta_base64"], kind: "area",
+      value: job.meta_base64 ?? job.meta_text, props: {rows: 2}},
   ];
 }
 
 /** Returns the body of the enqueue request, or throws an error that names the invalid field. @param {Values} values @param {Job} job */
 function request_of(values, job) {
-  const error = values.format === "json" && json_error(values.args);
-  if (error) throw new Error(`The arguments are not valid JSON: ${error}. Correct them, or choose the format Text.`);
+  if (values.format === "json") check_json(values.args);
   return {
     worker: values.worker === job.worker ? job.worker : values.worker.trim(),
     queue: values.queue.trim(),
     args_base64: encode(values.args, values.format === "base64", job.args_text),
-    tags: values.tags === job.tags.join(", ") ? job.tags : values.tags.split(",").map((tag) => tag.trim()).filter(Boolean),
+    tags: values.tags === job.tags.join("\n") ? job.tags : tags_of(values.tags, job.tags),
     lease_ms: job.lease_ms,
     ...values.priority && {priority: read_figure("Priority", values.priority, false)},
     ...values.max_attempts && {max_attempts: read_figure("Maximum attempts", values.max_attempts, false)},

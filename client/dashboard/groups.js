@@ -35,7 +35,7 @@ export const group_link = (queue, group) => to(group, ["jobs"], {queue, group});
 const blocker = (group) => ({
   limit: many(group.executing, "executing job"),
   order: ["job ", group.first_job && to(short(group.first_job), ["jobs", group.first_job], null, "id")],
-  rate: "its rate limit, for " + span(group.ready_in_ms ?? 0),
+  rate: "its rate limit or a throttle, for " + span(group.ready_in_ms ?? 0),
 })[group.blocked_by];
 
 export function groups_of(queue, page) {

@@ -1,7 +1,8 @@
 // The page for one job: its status, errors, payloads, history and actions.
-import {act, ask, bar, button, count, create_job, drop, el, facts, get, go, headline, lead_in, many, may, note, now, quiet, read_figure, report,
-  return_to, say, section, send, sign, site, span, table, to, until, when} from "./kit.js";
+import {act, ask, bar, button, complain, count, create_job, drop, el, facts, get, get_known, go, headline, lead_in, many, may, note, now, quiet,
+  read_figure, report, return_to, say, section, send, sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
+import {casualties_warning, dependents_section, dependents_text, load_casualties, load_dependents} from "./dependents.js";
 import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
@@ -40,12 +41,18 @@ const progress_of = ({state, progress}) => state === "executing" && progress && 
 // Returns the link to a job and its progress. They share a line, so that the first report does not change the height of a row.
 export const job_title = (job, after = progress_of(job)) => el("span.job-title", to(job.task ?? job.worker, ["jobs", job.id], null, "lead"), after);
 
+const awaits_job = (job) => job.waiting.cause === "dependency";
+
+// Returns the sentence that follows any statement about a job's start.
+const pause_note = (job) => (job.is_paused ? ` Queue ${job.queue} is paused, so the job cannot start until the queue is resumed.` : "");
+
 function next(job) {
   const attempt = (number) => `attempt ${number} of ${job.max_attempts}`;
   const due = job.available_at_ms || job.scheduled_at_ms;
   const soon = "in " + until(due);
+  if (job.is_paused && job.state === "scheduled" && !awaits_job(job)) return ["Scheduled. Due ", soon, ", at ", when(due), "."];
   switch (job.state) {
-  case "scheduled": return job.waiting.cause === "dependency" ? `Scheduled to run after its ${many(job.after.length, "dependency completes", "dependencies complete")}.` :
+  case "scheduled": return awaits_job(job) && job.after ? `Scheduled to run after its ${many(job.after.length, "dependency completes", "dependencies complete")}.` :
     ["Scheduled to run ", soon, ", at ", when(due), "."];
   case "available": return ["Available since ", when(job.available_at_ms), `. Waiting for ${span(now() - job.available_at_ms)}.`];
   case "executing": return ["Executing since ", when(job.started_at_ms),
@@ -60,7 +67,7 @@ function next(job) {
 
 // ---- Payloads ----
 
-function payload(job, name, title) {
+export function payload(job, name, title) {
   const text = job[name + "_text"];
   const bytes = job[name + "_base64"];
   if (text === undefined && bytes === undefined) return null;
@@ -75,7 +82,7 @@ function payload(job, name, title) {
 const result_section = (job) => (dropped_note(job) ? section("Result", note(dropped_note(job))) : payload(job, "result", "Result"));
 
 // Shows the job's arguments. A framework's envelope goes into a collapsed section.
-function args(job) {
+export function args_section(job) {
   if (job.contents_hidden) return section("Contents", note("Hidden. Viewing the job's arguments and other data requires the inspect permission."));
   if (job.task_args === undefined) return payload(job, "args", "Arguments");
   const title = FRAMEWORKS[job.framework] + " envelope";
@@ -106,7 +113,7 @@ function errors(job) {
 
 // Returns the content of an expanded row in a list of jobs.
 export function job_texts(job) {
-  return [errors(job), args(job), result_section(job)];
+  return [errors(job), args_section(job), result_section(job)];
 }
 
 // ---- History ----
@@ -136,16 +143,17 @@ function change(job) {
     fields: [
       {name: "priority", label: "Priority", value: String(job.priority), hint: "Jobs with a higher priority run first"},
       {name: "queue", label: "Queue", value: job.queue},
-      {name: "wait", label: "Run in", hint: "For example 10 min, or 0 s to run now. Leave empty to keep the current time"},
+      {name: "wait", label: "Run in", terms: ["schedule_in_ms"],
+        hint: awaits_job(job) ? "For example 10 min. The job also waits for its dependencies" : "For example 10 min, or 0 s. Leave empty to keep the current time"},
     ],
     async submit(values) {
       const body = {};
       if (values.priority !== String(job.priority)) body.priority = read_figure("Priority", values.priority);
-      if (values.queue !== job.queue) body.queue = values.queue;
+      if (values.queue !== job.queue) body.queue = values.queue.trim();
       if (values.wait.trim()) body.schedule_in_ms = read_figure("Run in", values.wait, true);
-      return send("PATCH", ["jobs", job.id], body);
+      return Object.keys(body).length > 0 && send("PATCH", ["jobs", job.id], body);
     },
-    said: () => "The job was updated.",
+    said: (saved) => (saved ? "The job was updated." : "Nothing was changed."),
   });
 }
 
@@ -160,31 +168,50 @@ async function rerun(job) {
   }
 }
 
-const remove = (job) => drop("Delete this job?", "Delete", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS, ["jobs", job.id],
-  () => return_to("jobs", {state: job.state}));
+// Cancels a job. Asks first if that cancels other jobs too.
+async function cancel(job) {
+  const request = job.state === "executing";
+  const words = request ? "The worker was asked to cancel the job." : "The job was cancelled.";
+  const submit = () => send("POST", ["jobs", job.id, "cancel"], {request});
+  const casualties = await load_casualties([job]).catch(complain);
+  if (!casualties) return;
+  if (casualties.jobs.length === 0) report(words, submit());
+  else {
+    ask({title: "Cancel this job and its dependents?", button: "Cancel the jobs", is_danger: true, body: () => casualties_warning(casualties), submit,
+      said: () => (request ? words : `The job and ${dependents_text(casualties)} were cancelled.`)});
+  }
+}
+
+// A dependent that waits for the retry of a job is cancelled if that job is deleted.
+const remove = (job) => drop("Delete this job?", "Delete", () => [el("p", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS),
+  casualties_warning({...job.dependents, jobs: job.dependents.jobs.filter((one) => one.direct)})], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
 
 function buttons(job) {
   const put = (text, onclick, kind) => button(text, onclick, {on: job.queue, class: kind});
   const operate = (text, onclick, kind) => button(text, onclick, {needs: "operate", on: job.queue, class: kind});
-  const verb = (text, name, words, body, kind) => operate(text, () => act(words, "POST", ["jobs", job.id, name], body), kind);
   const has_ended = ENDED.includes(job.state);
   return bar(
-    ["retryable", "cancelled", "discarded"].includes(job.state) && verb("Retry now", "retry", "The job will be retried.", undefined, "main"),
-    job.state === "scheduled" && put("Run now", () => act("The job can run now.", "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
+    ["retryable", "cancelled", "discarded"].includes(job.state) &&
+      operate("Retry now", () => act("The job was queued for a retry." + pause_note(job), "POST", ["jobs", job.id, "retry"]), "main"),
+    job.state === "scheduled" && !awaits_job(job) && put("Run now", () => act("The job is now due." + pause_note(job), "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
     has_ended && operate("Run a copy", () => rerun(job)),
-    job.state === "executing" && !job.cancel_requested && verb("Request cancellation", "cancel", "The worker was asked to cancel the job.", {request: true}),
-    !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), verb("Cancel", "cancel", "The job was cancelled.")],
+    job.state === "executing" && !job.cancel_requested && operate("Request cancellation", () => cancel(job)),
+    !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), operate("Cancel", () => cancel(job))],
     !job.contents_hidden && copy_button(job, has_ended),
     has_ended && put("Delete…", () => remove(job), "careful"));
 }
 
 // ---- The page ----
 
+// The API reports the reason for a snooze as the note of the job's progress.
+const is_snoozed = (job) => job.state !== "executing" && job.progress?.percent === 0 && job.history.some(({event}) => event === "snoozed");
+
 function about(job) {
   return facts([
     ["Queue", to(job.queue, ["queues", job.queue])],
     job.moved_from && ["Moved from", to(job.moved_from, ["queues", job.moved_from])],
     job.group && ["Group", [group_link(job.queue, job.group), " ", quiet(rules(job))]],
+    is_snoozed(job) && job.progress.note && ["Snooze reason", job.progress.note],
     job.expires_at_ms && ["Expires", when(job.expires_at_ms)],
     ["Priority", String(job.priority)],
     ["Attempts", attempts(job)],
@@ -209,10 +236,7 @@ function shell(job) {
 }
 
 // Returns the visibility timeout of an SQS message's queue. The consumer can override that timeout for a message that it receives.
-async function visibility_ms(job, signal) {
-  const queue = await get(["queues", job.queue], {}, signal).catch(() => null);
-  return queue ? 1000 * (queue.sqs?.attributes?.VisibilityTimeout ?? VISIBILITY_DEFAULT_S) : undefined;
-}
+const visibility_ms = (queue) => 1000 * (queue.sqs?.attributes?.VisibilityTimeout ?? VISIBILITY_DEFAULT_S);
 
 export default {
   title: (at, job) => (job ? job.task ?? job.worker : "Job"),
@@ -221,7 +245,9 @@ export default {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
     if (job.state === "executing" && may("monitor", "*")) job.by = await find_worker(job.session, signal);
     job.waiting = ENDED.includes(job.state) ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
-    if (job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = await visibility_ms(job, signal);
+    const [queue, dependents] = await Promise.all([get_known(["queues", job.queue], signal), load_dependents(job.id, signal)]);
+    Object.assign(job, {dependents, is_paused: Boolean(queue?.paused)});
+    if (queue && job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = visibility_ms(queue);
     if (job.started_at_ms && job.state !== "completed" && !job.contents_hidden) {
       Object.assign(job, await get(["jobs", job.id, "checkpoint"], {payloads: "text"}, signal).catch(() => null));
     }
@@ -230,18 +256,18 @@ export default {
   },
   view(at, job) {
     return [
-      lead_in(sign(job.state), next(job)),
+      lead_in(sign(job.state), next(job), ["scheduled", "retryable"].includes(job.state) && job.waiting.cause !== "paused" && pause_note(job)),
       cause_box(job.waiting),
       job.state === "completed" && ["celery", "laravel"].includes(job.framework) && note(`${FRAMEWORKS[job.framework]} also deletes ` +
         "the message of a task that has failed permanently, so this task may have failed. The application has its outcome."),
-      job.progress && el("div", {key: "progress"},
+      job.progress && !is_snoozed(job) && el("div", {key: "progress"},
         el("progress", {max: 100, value: job.progress.percent, "aria-label": "Progress"}),
         note(`${count(job.progress.percent)}% `, job.progress.note)),
       buttons(job),
       errors(job),
-      upstream(job),
+      upstream(job), dependents_section(job.dependents),
       about(job),
-      args(job), result_section(job), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
+      args_section(job), result_section(job), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
       history(job), shell(job),
     ];
   },

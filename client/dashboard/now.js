@@ -37,7 +37,7 @@ function verdict() {
   const held = site.problems.filter((one) => one.is_wanted);
   const wrong = site.problems.filter((one) => !one.is_wanted);
   return [
-    wrong.length > 0 ? list("problems", wrong) : el("p.well", {key: "well"}, sign("good"), "No problems detected."),
+    wrong.length > 0 ? list("problems", wrong) : !site.lost_ms && el("p.well", {key: "well"}, sign("good"), "No problems detected."),
     held.length > 0 && section("Paused", list("held", held)),
   ];
 }

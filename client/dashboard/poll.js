@@ -28,8 +28,9 @@ export function poll(task, pace_ms = PACE_MS) {
     const mine = new AbortController();
     const began_ms = Date.now();
     asked = mine;
-    const then = (good) => mine === asked && !is_over && rest(good, Date.now() - began_ms);
-    task(mine.signal).then(() => then(true), () => then(false));
+    const then = (good, took_ms) => mine === asked && !is_over && rest(good, took_ms);
+    // A node that does not respond has no load to be spared, so the poll notices its return at the usual pace.
+    task(mine.signal).then(() => then(true, Date.now() - began_ms), (error) => then(Boolean(error.is_silent), error.is_silent ? 0 : Date.now() - began_ms));
   }
   function rest(good, took_ms) {
     asked = null;

@@ -15,8 +15,8 @@ export const DIVERGED = "This node is fenced off because its data differs from t
 //   within_ms      the time window that the threshold applies to
 export const rules = {
   KathikonNoLeader: {severity: "critical", for_ms: MINUTE / 2, find: no_leader},
-  KathikonSpaceShort: {severity: "critical", limit: 1, find: ({metrics}, {limit}) => one(metrics, "space_short") >= limit &&
-    {words: "New jobs are rejected because a disk is full."}},
+  KathikonSpaceShort: {severity: "critical", limit: 1, find: ({metrics, cluster}, {limit}) => one(metrics, "space_short") >= limit &&
+    {words: "New jobs are rejected because a disk is full." + fullest(cluster)}},
   KathikonCannotCommit: {severity: "critical", for_ms: MINUTE / 2, find: ({metrics}) =>
     all(metrics, "health").some(({labels}) => labels.state === "cannot_commit") &&
     {words: "The cluster cannot process jobs, because a majority of the voters is not storing new entries. Check their disks and the network."}},
@@ -92,12 +92,13 @@ export const rules = {
   KathikonCaEnds: {limit: 2592000, find: (facts, {limit}) => ends_within(facts, "ca_end_time_seconds", limit) &&
     {words: "The cluster's CA certificate expires within 30 days. Rotate the CA."}},
   KathikonUpgradeNotFinished: {severity: "info", for_ms: 7 * 24 * 60 * MINUTE, find: ({metrics, cluster}) =>
-    one(metrics, "feature_level_possible") > cluster.level && {words: "All nodes support a higher feature level. Run kathikon cluster status to see what holds it."}},
+    one(metrics, "feature_level_possible") > cluster.level && {words: raise_text(metrics)}},
   // The remaining rules have no matching alert.
   ClusterClockAhead: {limit: 10, find: ({metrics}, {limit}) => one(metrics, "cluster_clock_ahead_seconds") > limit &&
     {words: `The cluster's clock is ${span(one(metrics, "cluster_clock_ahead_seconds") * 1000)} ahead of the nodes' clocks, so recurring and ` +
       "already scheduled jobs can run early. Check time synchronization. The gap shrinks by 90 minutes per day."}},
   UnknownTask: {has_gaps: true, find: unknown_tasks}, // A job has this cause only between two claims.
+  DeadLetters: {find: dead_letters},
   Failing: {limit: 0.5, find: failing_workers},
   Slow: {find: slow_tasks},
   Held: {severity: "info", find: held_queues},
@@ -129,12 +130,27 @@ export function judge(facts, past, began) {
       const key = name + " " + (problem.about || "");
       const {since_ms, is_older} = start_of(problem, began[key], facts.now_ms, past.length === 0);
       began[key] = {since_ms, is_older, seen_ms: facts.now_ms, gap_ms: rule.has_gaps ? MINUTE : 0};
-      found.push({fix: open("Cluster"), ...problem, key, severity: severity_of(rule, problem, facts.now_ms - since_ms), since_ms, is_older});
+      found.push({fix: open("Cluster"), ...problem, words: name_node(problem.words, facts.cluster), key,
+        severity: severity_of(rule, problem, facts.now_ms - since_ms), since_ms, is_older});
     }
   }
   for (const key in began) if (facts.now_ms - began[key].seen_ms > began[key].gap_ms) delete began[key];
   return found.sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
 }
+
+// Replaces the first "this node" with the node's id, because the reader may not know which node serves the page.
+function name_node(words, {nodes}) {
+  const self = nodes.find((node) => node.self);
+  return self ? words.replace(/\b(T|t)his node\b/, (_, letter) => `${letter === "T" ? "Node" : "node"} ${self.id}`) : words;
+}
+
+// Returns a sentence that names the node for which measure(node) is highest, or "" if no node has a value.
+function suspect(nodes, measure, words) {
+  const [worst] = nodes.filter((node) => Number.isFinite(measure(node))).sort((a, b) => measure(b) - measure(a));
+  return worst ? ` Node ${worst.id} ${words}.` : "";
+}
+
+const fullest = ({nodes}) => suspect(nodes, (node) => -node.vitals?.disk_free_bytes, "has the least free disk space");
 
 // Returns the entries of `began` whose problems were seen within the last minute.
 export const recent = (began, now_ms) => Object.fromEntries(Object.entries(began).filter(([, {seen_ms}]) => now_ms - seen_ms < MINUTE));
@@ -174,7 +190,10 @@ const open = (page, query, path = [page.toLowerCase()]) => ({text: "View " + (pa
 // Describes who paused a queue and why, if that was recorded.
 export const who_paused = ({pause}) => (pause && pause.by ? " by " + pause.by : "") + (pause && pause.reason ? `, “${pause.reason}”` : "");
 
-export const is_up = (node) => node.self || node.connected;
+// A hung node stays connected, but stops sending its statistics, which are due every 5 s.
+const SILENT_MS = 8000;
+export const is_hung = (node) => !node.self && node.connected && node.vitals?.age_ms > SILENT_MS;
+export const is_up = (node) => node.self || (node.connected && !is_hung(node));
 const is_emptied = (node) => node.state === "emptied";
 export const is_led = ({groups}) => groups.some((group) => group.leader !== null);
 
@@ -191,6 +210,14 @@ function no_leader({cluster}) {
   const why = last === undefined ? "All nodes are reachable, so an election may be in progress." : gone.length === 0 ?
     `Node ${last} is unreachable. Restart it.` : `Nodes ${gone.join(", ")} and ${last} are unreachable. Restart them.`;
   return {words: "The cluster has no leader, so jobs cannot be enqueued, claimed or completed. " + why};
+}
+
+// Describes the coming raise of the feature level. Only the leader knows its time.
+export function raise_text(metrics) {
+  const left_s = one(metrics, "feature_level_raise_seconds");
+  return `All nodes support feature level ${one(metrics, "feature_level_possible")}. ` + (left_s > 0 ?
+    `The leader raises the level in ${span(left_s * 1000)}, and a rollback is then impossible.` :
+    "Unless a node holds the level, the leader raises it within an hour, and a rollback is then impossible. Run kathikon cluster status for details.");
 }
 
 // The reasons for not being ready that no other rule reports, by the label of the metric kathikon_health.
@@ -210,7 +237,9 @@ function not_ready({metrics}) {
 // Reports the voters that are connected but slow or out of disk space. The KathikonNodeDown rule names the unreachable voters.
 function voters_unavailable({metrics, cluster}, {limit}) {
   const stuck = one(metrics, "voters_unavailable") - cluster.nodes.filter((node) => node.role === "voter" && !is_up(node)).length;
-  return stuck > limit && {words: `${many(stuck, "voter is", "voters are")} connected but too slow or out of disk space. Do not stop another node.`};
+  const slowest = suspect(cluster.nodes.filter(is_up), (node) => node.lag_ms || NaN, "lags the most");
+  return stuck > limit && {words: `${many(stuck, "voter is", "voters are")} connected but too slow or out of disk space. Do not stop another node.` +
+    (slowest || fullest(cluster))};
 }
 
 // Returns the command that starts a node installed from the Debian package.
@@ -224,7 +253,7 @@ function nodes_down({cluster, metrics, now_ms}) {
     voters.filter((node) => is_up(node) && !is_emptied(node)).length - Math.floor(voters.length / 2) - 1;
   return cluster.nodes.filter((node) => !is_up(node)).map((node) => ({about: node.id, command: start_command(node),
     escalates: spare <= 0 && node.role === "voter", since_ms: node.vitals && now_ms - node.vitals.age_ms,
-    words: `Node ${node.id} is unreachable. Restart it. ` +
+    words: `Node ${node.id} is ${is_hung(node) ? "not responding" : "unreachable"}. Restart it. ` +
       (spare > 0 ? `The cluster can tolerate ${many(spare, "more failure")}.` : "The cluster will stop if another voter fails.")}));
 }
 
@@ -312,7 +341,20 @@ const backlogs = (queues, now_ms) => queues.map((queue) => ({about: queue.name, 
 })).sort((a, b) => a.since_ms - b.since_ms);
 
 function unserved_queues({now_ms, queues}) {
-  return fold(backlogs(queues.filter(is_unserved), now_ms), {sort: "-Longest wait"}, "have waiting jobs and no worker.");
+  return fold(backlogs(queues.filter((queue) => is_unserved(queue) && !queue.dead_letter), now_ms), {sort: "-Longest wait"}, "have waiting jobs and no worker.");
+}
+
+// Returns true for a dead-letter queue. The node marks one that has no worker, and the settings of `queues` name the others.
+export const is_dead_letter_queue = (queue, queues) => Boolean(queue.dead_letter) || queues.some((source) => source.dead_letter_queue === queue.name);
+
+// Returns the filter of the Errors page for the jobs that wait in a dead-letter queue.
+export const dead_letter_errors = ({name, counts}) => ({queue: name, state: counts.available > 0 ? "available" : "retryable"});
+
+function dead_letters({queues}) {
+  const unserved = queues.filter((queue) => queue.oldest_available_ms && (queue.dead_letter || (queue.paused && is_dead_letter_queue(queue, queues))));
+  return fold(unserved.map((queue) => ({about: queue.name, since_ms: queue.oldest_available_ms, jobs: waiting_jobs(queue),
+    fix: open("Errors", dead_letter_errors(queue)),
+    words: `Dead-letter queue ${queue.name}: ${waiting(queue).toLowerCase()}. Fix the errors, and redrive the jobs.`})), null, "have dead letters.");
 }
 
 function unknown_tasks({unknown = []}) {

@@ -1,14 +1,15 @@
 // The page for one queue: its status, job counts, charts, workers and settings.
-import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, lead_in, many, now, pause_button, quiet, read_figure,
-  return_to, section, send, span, to} from "./kit.js";
+import {ask, bar, brief, button, count, drop, el, exact_span, facts, get, get_known, lead_in, many, now, pause_button, quiet, read_figure,
+  return_to, section, send, site, span, to} from "./kit.js";
 import {duration_chart, rate_chart} from "./chart.js";
 import {enqueue_button} from "./enqueue.js";
 import {groups_of, load_groups} from "./groups.js";
 import {cause_box} from "./job.js";
 import {tabs} from "./jobs.js";
-import {is_unserved, who_paused} from "./problems.js";
+import {dead_letter_errors, is_dead_letter_queue, is_unserved, who_paused} from "./problems.js";
 import {is_limited} from "./queues.js";
-import {start_run} from "./run.js";
+import {RETENTION, retention_warning} from "./retention.js";
+import {redrive_button, start_run} from "./run.js";
 import {add_causes, load_workers, worker_name} from "./serving.js";
 
 // The queue settings. `none` describes the default, which the API reports as 0. The two rate limit fields are displayed as one row.
@@ -24,11 +25,9 @@ const SETTINGS = [
   {name: "backoff_base_ms", label: "First retry delay", none: "5 s"},
   {name: "backoff_cap_ms", label: "Max retry delay", none: "1 d"},
   {name: "jitter_percent", label: "Jitter", none: "none", hint: "Shortens each delay randomly, by up to this percentage"},
-  {name: "dead_letter_queue", label: "Dead-letter queue", none: "none", is_queue: true, hint: "Jobs that keep failing move to this queue"},
+  {name: "dead_letter_queue", label: "Dead-letter queue", none: "none", is_queue: true, terms: ["queue name"], hint: "Jobs that keep failing move to this queue"},
   {name: "dead_letter_after", label: "Dead-letter after", none: "never", hint: "Failed attempts before a job moves. Keep it below Max attempts"},
-  {name: "completed_ms", label: "Keep completed", none: "cluster default"},
-  {name: "cancelled_ms", label: "Keep cancelled", none: "cluster default"},
-  {name: "discarded_ms", label: "Keep discarded", none: "cluster default"},
+  ...RETENTION,
 ];
 
 const is_span = ({name}) => name.endsWith("_ms");
@@ -46,6 +45,7 @@ function show(setting, queue) {
   }
   if (setting.options) return setting.options.find((option) => option[0] === text)[1];
   if (!text) return quiet(setting.none);
+  if (setting.unit) return many(queue[setting.name], setting.unit);
   if (setting.is_queue) return to(text, ["queues", text]);
   return text + (setting.name === "rate_count" ? " per " + exact_span(queue.rate_period_ms) : setting.name === "jitter_percent" ? "%" : "");
 }
@@ -56,20 +56,23 @@ function read(setting, text) {
   return setting.is_queue ? text.trim() : read_figure(setting.label, text, is_span(setting));
 }
 
+// Asks the leader for the queue, because a change would create a deleted queue again.
+async function load_current({name}) {
+  const queue = await get_known(["queues", name], undefined, {stale: false});
+  if (!queue) throw new Error(`Queue ${name} has been deleted, so nothing was saved.`);
+  return queue;
+}
+
 function change(queue) {
+  const changes_of = (values) => Object.fromEntries(SETTINGS.filter((setting) => values[setting.name] !== write(setting, queue))
+    .map((setting) => [setting.name, read(setting, values[setting.name])]));
   ask({
-    title: `Settings for ${queue.name}`,
-    button: "Save",
+    title: `Settings for ${queue.name}`, button: "Save", is_wide: true,
     fields: SETTINGS.map((setting) => ({...setting, value: write(setting, queue), kind: setting.options ? "select" : "text",
       props: {placeholder: setting.none}})),
-    submit: async (values) => {
-      const changes = {};
-      for (const setting of SETTINGS) {
-        if (values[setting.name] !== write(setting, queue)) changes[setting.name] = read(setting, values[setting.name]);
-      }
-      return Object.keys(changes).length > 0 ? send("PATCH", ["queues", queue.name], changes) : queue;
-    },
-    said: () => "The settings were saved.",
+    warn: async (values) => retention_warning(await load_current(queue), changes_of(values)),
+    submit: (values) => Object.keys(changes_of(values)).length > 0 && send("PATCH", ["queues", queue.name], changes_of(values)),
+    said: (saved) => (saved ? "The settings were saved." : "Nothing was changed."),
   });
 }
 
@@ -92,7 +95,7 @@ const RECENT_MS = 10000;
 function workers_of(workers) {
   if (workers.length === 0) return null;
   return section("Workers", el("ul.plain", workers.slice(0, WORKERS_SHOWN).map((worker) => el("li", {key: worker.id},
-    to(worker_name(worker), ["workers"]), worker.pid > 0 && quiet(" pid " + worker.pid),
+    to(worker_name(worker), ["workers"]),
     worker.idle_ms >= RECENT_MS && quiet(` (last claim ${span(worker.idle_ms)} ago)`))),
   workers.length > WORKERS_SHOWN && el("li", {key: "more"}, quiet(`and ${count(workers.length - WORKERS_SHOWN)} more`))));
 }
@@ -112,15 +115,18 @@ export default {
   view(at, [[queue], history, groups, workers]) {
     const where = {state: "available", queue: queue.name};
     const has_jobs = Object.values(queue.counts).some((jobs) => jobs > 0);
+    const has_dead_letters = is_dead_letter_queue(queue, site.queues) && queue.counts.available + queue.counts.retryable > 0;
     return [
       lead_in(state_of(queue), queue.message && !["paused", "no_worker", "ready"].includes(queue.cause) && " " + queue.message),
-      is_unserved(queue) && cause_box(queue),
+      is_unserved(queue) && cause_box(queue.dead_letter ? {...queue, message: "No worker is serving this dead-letter queue."} : queue),
       bar(
         pause_button("queues", queue, {class: queue.paused && "main"}),
+        has_dead_letters && redrive_button({queue: queue.name}, {class: "main"}),
         enqueue_button(queue.name),
         button("Settings…", () => change(queue), {on: queue.name}),
         queue.counts.available > 0 && button("Cancel available jobs…", () => start_run("cancel", where), {needs: "operate", on: queue.name}),
-        queue.counts.discarded + queue.counts.retryable > 0 && to("View errors", ["errors"], {queue: queue.name}, "button"),
+        (has_dead_letters || queue.counts.discarded + queue.counts.retryable > 0) &&
+          to("View errors", ["errors"], has_dead_letters ? dead_letter_errors(queue) : {queue: queue.name}, "button"),
         !has_jobs && button("Delete…", () => remove(queue), {on: queue.name})),
       tabs(queue.counts, {queue: queue.name}),
       history.available.length > 0 && el("div.charts", {key: "charts"},

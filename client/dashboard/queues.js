@@ -47,7 +47,8 @@ export function is_limited(queue) {
 
 // The column with the queue's name, shared with the Now page.
 export const QUEUE = ["Queue", (queue) => [to(queue.name, ["queues", queue.name], null, "lead"), queue.paused && tag("paused", "held"),
-  is_limited(queue) && tag("limited"), is_unserved(queue) && tag("no worker", "held")], "", (queue) => queue.name];
+  is_limited(queue) && tag("limited"), ["throttled", "unknown_task"].includes(queue.cause) && tag(queue.cause.replace("_", " "), "held"),
+  is_unserved(queue) && tag(queue.dead_letter ? "dead letters" : "no worker", "held")], "", (queue) => queue.name];
 
 const jobs = (state, kind = "n") => [STATES[state], ({name, counts}) => (counts[state] === 0 ? el("span.none", "0") :
   to(count(counts[state]), ["jobs"], {state, queue: name})), kind, ({counts}) => counts[state]];

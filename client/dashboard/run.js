@@ -1,12 +1,13 @@
 // Bulk actions on selected jobs, or on all jobs that match a filter. An action by filter runs in short steps, so it can handle millions
 // of jobs. Its progress is saved in sessionStorage, so the user can continue after a reload.
-import {ask, count, el, error_text, find_members, get, get_all, headline, many, missing_permission, note, queues_in_scope, quiet, say, send,
-  short, site, STATES} from "./kit.js";
+import {ask, button, count, el, error_text, find_members, get, get_all, headline, inquire, many, missing_permission, note, queues_in_scope, quiet, say,
+  send, short, site, STATES} from "./kit.js";
 import {plan_steps} from "./order.js";
 import {unwrap_previews} from "./preview.js";
 
 const SAFE_TO_DELETE = 100; // To delete more jobs than this, the user must type their number.
 export const FREES_KEYS = "Deleting a job frees its timed unique key, if it has one. To prevent duplicates, keep the job until the key expires.";
+export const CANCELS_DEPENDENTS = "By default, the jobs that depend on these jobs are cancelled too.";
 const STEP_MS = 100; // The duration of one step, which limits how long Stop takes.
 const SHOWN = 5; // The number of sample jobs in the confirmation dialog.
 const VERBS = {
@@ -14,32 +15,50 @@ const VERBS = {
   cancel: {title: "Cancel", doing: "Cancelling", done: "cancelled"},
   delete: {title: "Delete", doing: "Deleting", done: "deleted"},
   change: {title: "Run now", doing: "Rescheduling", done: "rescheduled"},
+  redrive: {title: "Redrive", doing: "Redriving", done: "redriven"},
 };
 
 // A running job can still complete after a request to cancel it.
 const outcome_of = (verb, extra) => (extra?.request ? "asked to stop" : VERBS[verb].done);
 
-function say_outcome({verb, extra, done, refused, detail}, missing = "") {
+function say_outcome({verb, extra, done, refused, detail, unknown = 0, remark = ""}, missing = "") {
   const rejections = refused ? ` ${many(refused, "was", "were")} rejected${missing ? ". " + missing : ": " + detail}` : "";
-  say(`${many(done, "job was", "jobs were")} ${outcome_of(verb, extra)}.` + rejections, refused > 0);
+  const doubts = unknown ? ` The outcome for ${many(unknown, "job")} is unknown.` : "";
+  say(`${many(done, "job was", "jobs were")} ${outcome_of(verb, extra)}.` + remark + doubts + rejections, refused + unknown > 0);
 }
 
 const reload_permissions = async () => Object.assign(site, {me: await get(["whoami"])});
 
-// Applies an action to the jobs of some rows, and shows the outcome. Throws an error if the user has to repeat the action.
-export async function apply_to_rows(verb, rows, extra) {
+// Applies an action to the jobs of some rows, and shows the outcome and the `remark`. Throws an error if the user has to repeat the action.
+export async function apply_to_rows(verb, rows, extra, remark = "") {
   const [steps] = await Promise.all([plan_steps(verb, rows), reload_permissions()]);
   const missing = missing_permission(verb, steps.flat().map((job) => job.queue));
   if (missing) throw new Error(`No job was ${outcome_of(verb, extra)}. ${missing}`);
-  const rejected = [];
+  const results = [];
   for (const step of steps) {
     const {jobs} = await send("POST", ["jobs", verb], {jobs: step.map(({id}) => ({id, ...extra}))});
     // The next step could unblock a job that this step has failed to cancel.
     const failure = step !== steps.at(-1) && jobs.find((row) => row.status === 429 || row.status >= 500);
     if (failure) throw new Error(`The action was interrupted, so repeat it: ${failure.detail || failure.title}`);
-    rejected.push(...jobs.filter((row) => row.type));
+    results.push(...jobs);
   }
-  say_outcome({verb, extra, done: rows.length - rejected.length, refused: rejected.length, detail: rejected[0]?.detail || rejected[0]?.title});
+  const rejected = results.filter((row) => row.type && row.done !== "maybe");
+  const blocked = verb === "change" ? results.filter((row) => row.state === "scheduled").length : 0;
+  say_outcome({verb, extra, done: results.filter((row) => !row.type).length - blocked, refused: rejected.length,
+    detail: rejected[0]?.detail || rejected[0]?.title, unknown: results.filter((row) => row.done === "maybe").length,
+    remark: blocked ? ` ${many(blocked, "job still waits", "jobs still wait")} for a dependency.` : remark});
+}
+
+// Counts the jobs that an action would reach. Returns {total, until_ms}, where until_ms limits a filter to those jobs. on_step(jobs)
+// receives each part of the total, and ends the count by returning false.
+export async function count_jobs(verb, where, extra = {}, on_step = () => true) {
+  let step = {};
+  let total = 0;
+  do {
+    step = await inquire("POST", ["jobs", verb], step.next ? {next: step.next} : {where, dry: true, ...extra});
+    total += step.done;
+  } while (on_step(step.done) && step.more);
+  return {total, until_ms: step.until_ms};
 }
 
 // Returns the missing permission that explains a run's rejections, or "". The node reports a forbidden job as not found.
@@ -49,13 +68,30 @@ async function explain_rejections({verb, refused, detail}, queue) {
   return missing_permission(verb, queues_in_scope(queue, queue ? [] : await get_all(["queues"])));
 }
 
-// The current action, or null: {verb, wheres, extra, total, done, refused, detail, next, goes, stops}. `wheres` has one filter per
-// state. `goes` is true while the action runs, and `stops` ends it after the current step.
+// The current action, or null: {verb, wheres, counted, extra, total, done, refused, detail, trouble, next, goes, stops, has_gap}. `wheres` has
+// one filter per state, and `counted` limits those filters to the jobs of the total. `goes` is true while the action runs, and `stops` ends
+// it after the current step. `has_gap` means that the response to a step was lost, so `done` lacks that step's jobs.
 let run = JSON.parse(sessionStorage.getItem("run"));
-if (run) run.goes = run.stops = false;
+if (run) {
+  Object.assign(run, {has_gap: run.has_gap || run.goes, goes: false, stops: false});
+  recount(run).then(() => site.redraw());
+}
+
+// Corrects `done` after a lost response, by counting the jobs that are left. Returns false if the number remains uncertain.
+async function recount(mine) {
+  if (!mine.has_gap) return true;
+  try {
+    const left = await Promise.all(mine.counted.map((where) => count_jobs(mine.verb, where, mine.extra)));
+    Object.assign(mine, {done: Math.max(mine.done, left.reduce((rest, {total}) => rest - total, mine.total))});
+    return true;
+  } catch (error) {
+    return false;
+  }
+}
 
 function keep() {
-  sessionStorage.setItem("run", JSON.stringify(run));
+  if (run) sessionStorage.setItem("run", JSON.stringify(run));
+  else sessionStorage.removeItem("run");
   site.redraw();
 }
 
@@ -64,15 +100,19 @@ function body_of({next, wheres, extra}) {
   return {where: {...wheres[0], state: undefined, states: wheres.map(({state}) => state)}, ...extra};
 }
 
+async function finish(mine) {
+  const is_exact = await recount(mine);
+  const can_change = mine.wheres.some(({state}) => !["completed", "cancelled", "discarded"].includes(state));
+  const remark = !is_exact ? " The true number may be higher, because a response was lost." :
+    mine.has_gap && can_change ? " The action was interrupted, so that number includes any jobs that workers took meanwhile." : "";
+  say_outcome({...mine, remark}, await explain_rejections(mine, mine.wheres[0].queue).catch(() => ""));
+}
+
 function take(mine, step) {
-  const [{queue}] = mine.wheres;
-  mine.done += step.done;
-  mine.refused += step.refused;
-  mine.detail = step.detail || mine.detail;
-  mine.next = step.next;
+  Object.assign(mine, {done: mine.done + step.done, refused: mine.refused + step.refused, detail: step.detail || mine.detail, trouble: "", next: step.next});
   if (step.more || run !== mine) return;
   run = null;
-  explain_rejections(mine, queue).catch(() => "").then((missing) => say_outcome(mine, missing));
+  finish(mine);
 }
 
 async function go_on() {
@@ -80,22 +120,21 @@ async function go_on() {
   mine.goes = true;
   keep();
   while (run === mine && !mine.stops) {
-    let step;
     try {
-      step = await send("POST", ["jobs", mine.verb], body_of(mine), {run_ms: STEP_MS});
+      take(mine, await send("POST", ["jobs", mine.verb], body_of(mine), {run_ms: STEP_MS}));
+      keep();
     } catch (error) {
-      mine.detail = error.message;
-      mine.stops = mine.stops || ![0, 503, 504].includes(error.status); // Temporary errors are retried.
+      mine.trouble = error.message;
+      mine.has_gap = mine.has_gap || error.is_unknown;
+      mine.stops = mine.stops || ![0, 502, 503, 504].includes(error.status); // Temporary errors are retried.
       keep();
       await new Promise((done) => setTimeout(done, 1000));
-      continue;
     }
-    take(mine, step);
-    keep();
   }
   mine.goes = mine.stops = false;
   keep();
   site.again();
+  if (run === mine) recount(mine).then(keep);
 }
 
 function begin(a_run) {
@@ -108,7 +147,7 @@ function stop() {
   keep();
 }
 
-function forget() {
+export function abandon_run() {
   run = null;
   keep();
 }
@@ -122,16 +161,17 @@ export function run_bar() {
   return el("section.run", {"aria-label": "Bulk action", key: "run"},
     el("p", run.goes ? `${verb.doing} ${many(total, "job")}` :
       `${verb.title} was stopped after ${count(run.done)} of ${many(total, "job")}.`,
-    run.detail && !run.goes ? " " + run.detail : ""),
+    !run.goes && " " + (run.trouble || run.detail || "")),
     el("progress", {max: total, value: run.done, "aria-label": "Jobs " + outcome}),
     note(`${count(run.done)} ${outcome}, ${count(total - run.done - run.refused)} left: ${words_of(run.wheres)}`),
     run.goes ? el("button", {onclick: stop, disabled: run.stops, key: "stop"}, run.stops ? "Stopping…" : "Stop") :
       [el("button", {class: run.verb === "retry" && "main", onclick: go_on, key: "go"}, "Continue"),
-        el("button", {onclick: forget, key: "forget"}, "Dismiss")]);
+        el("button", {onclick: abandon_run, key: "forget"}, "Dismiss")]);
 }
 
-function words_of([where, other]) {
-  return [STATES[where.state].toLowerCase() + (other ? " or " + STATES[other.state].toLowerCase() : ""), where.queue && "queue " + where.queue,
+function words_of(wheres) {
+  const [where] = wheres;
+  return [wheres.map(({state}) => STATES[state].toLowerCase()).join(" or "), where.queue && "queue " + where.queue,
     where.batch && "batch " + short(where.batch), where.task && "task " + where.task, where.tag && "tag " + where.tag,
     where.group && "group " + where.group, where.text && `containing “${where.text}”`, where.error && error_text(where.error)]
     .filter((word) => word).join(", ");
@@ -150,19 +190,19 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   let is_over = false;
   const {title} = VERBS[verb];
   const filters = [wheres].flat().map(({worker: task, ...where}) => Object.fromEntries(Object.entries({task, ...where}).filter((pair) => pair[1])));
+  const limited = []; // The filters, limited to the counted jobs.
   const only_counted = verb === "delete" && !filters[0].batch; // A filter by batch cannot have a time.
   const typed = () => verb === "delete" && total > SAFE_TO_DELETE;
 
   async function add_up(redraw) {
+    const add = (jobs) => {
+      total += jobs;
+      redraw();
+      return !is_over;
+    };
     for (const where of filters) {
-      let body = {where, dry: true, ...extra};
-      while (body && !is_over) {
-        const step = await send("POST", ["jobs", verb], body);
-        total += step.done;
-        if (only_counted && step.until_ms) where.until_ms = Math.min(where.until_ms ?? Infinity, step.until_ms);
-        body = step.more ? {next: step.next} : null;
-        redraw();
-      }
+      const found = await count_jobs(verb, where, extra, add);
+      limited.push(where.batch ? where : {...where, until_ms: Math.min(where.until_ms ?? Infinity, found.until_ms)});
     }
     counted = true;
     redraw();
@@ -176,7 +216,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const options = {
     title: `${title} all matching jobs`,
-    button: () => (counted ? `${title} ${many(total, "job")}` : title),
+    button: () => (total > 0 && counted ? `${title} ${many(total, "job")}` : title),
     is_danger: verb === "delete" || verb === "cancel",
     body(_, redraw) {
       if (first === null) {
@@ -191,6 +231,8 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         sample(first),
         warning && el("p", warning),
         verb === "delete" && note(FREES_KEYS),
+        verb === "cancel" && el("p", CANCELS_DEPENDENTS, " This number does not include them."),
+        verb === "change" && note("Jobs still wait for their dependencies, and for a paused queue."),
         note(`Jobs that enter this state after ${only_counted ? "this count" : "you confirm"} are not affected.`),
         typed() && el("p", `This cannot be undone. Type ${total} to confirm.`),
       ];
@@ -204,5 +246,10 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const is_sure = await ask(options);
   is_over = true;
-  if (is_sure) begin({verb, wheres: filters, extra, total, done: 0, refused: 0, next: null});
+  if (is_sure) begin({verb, wheres: only_counted ? limited : filters, counted: limited, extra, total, done: 0, refused: 0, next: null});
 }
+
+// Returns the button that redrives the dead letters that match `where`.
+export const redrive_button = (where, props) => button("Redrive…",
+  () => start_run("redrive", (where.state ? [where.state] : ["retryable", "available", "scheduled"]).map((state) => ({...where, state})), {},
+    "Each dead letter returns to the queue that it came from, with its attempt count reset."), {on: where.queue, ...props});

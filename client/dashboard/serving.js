@@ -6,7 +6,7 @@ import {may, site} from "./site.js";
 const PAGES_MAX = 10; // Of 1,000 rows each. In a larger cluster, the result is marked as incomplete.
 const POOLED_TTL_MS = 86400000;
 
-export const worker_name = (session) => (session.name || "#" + session.number) + (session.host ? ` (${session.host})` : "");
+export const worker_name = ({name, number, host, pid}) => (name || "#" + number) + (host ? ` (${host})` : "") + (pid ? " pid " + pid : "");
 
 const has_leader = () => !site.cluster || is_led(site.cluster);
 

@@ -15,18 +15,30 @@ export const site = {
   has_users: true,
   problems: [], // See problems.js.
   lost_ms: 0, // When this node stopped responding, or 0 if it responds.
-  said: null, // The current status message, as {text, is_bad}.
+  said: null, // The current status message, as {text, is_bad, is_silent}.
   redraw() {}, // app.js replaces these two functions.
   again() {},
 };
 
 let forget = 0;
 
-export function say(text, is_bad = false) {
-  site.said = text ? {text, is_bad} : null;
+export function say(text, is_bad = false, is_silent = false) {
+  site.said = text ? {text, is_bad, is_silent} : null;
   clearTimeout(forget);
   if (text && !is_bad) forget = setTimeout(say, 8000);
   site.redraw();
+}
+
+// Shows an error. If it only says that the node is not responding, it disappears when the node responds again.
+export const complain = (error) => say(error.message, true, error.is_silent);
+
+export const PENDING = "The node has not responded yet, so the outcome is unknown. The change can still take effect.";
+const PENDING_MS = 8000;
+
+// Waits for a change, and calls on_late() if that takes long.
+export function watch(change, on_late) {
+  const timer = setTimeout(on_late, PENDING_MS);
+  return Promise.resolve(change).finally(() => clearTimeout(timer));
 }
 
 // Returns the reason why changes are disabled, or null if they are possible.
@@ -44,11 +56,11 @@ export function done(words) {
 // Waits for a change, shows the success message or the error, and refreshes the page. Returns the response, or null on failure.
 export async function report(words, change) {
   try {
-    const answer = await change;
+    const answer = await watch(change, () => say(PENDING, true));
     done(words);
     return answer;
   } catch (error) {
-    say(error.message, true);
+    complain(error);
     return null;
   }
 }

@@ -33,10 +33,18 @@ export function count(number) {
   return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 }
 
-// Returns the most informative line of an error: the first line, or the exception line of a Python traceback.
+// Returns the exit status and the last `lines` of a shell job's stderr, or "" for the error of any other job.
+export function stderr_end(reason, lines) {
+  const [, status, stderr] = /^(exit code \d+: |killed by signal [^:]+: )(.*)/s.exec(reason) ?? [];
+  const all = stderr?.split("\n").filter((line) => line.trim());
+  return all ? status + (all.length > lines ? "… " : "") + all.slice(-lines).join("\n") : "";
+}
+
+// Returns the most informative line of an error: the first line, the exception line of a Python traceback, or the end of stderr.
 export function headline(reason) {
   const parts = reason.split(/^.*Traceback \(most recent call last\):.*$/m);
   const has_calls = parts.length > 1;
+  if (!has_calls && stderr_end(reason, 1)) return stderr_end(reason, 1);
   const is_said = (line) => line.trim() && !(has_calls && /^\s/.test(line));
   return parts.pop().split("\n").find(is_said) || reason.trim().split("\n")[0];
 }
@@ -66,9 +74,9 @@ export function exact_span(ms) {
 }
 
 function read_span(text) {
-  const match = /^\s*(\d+)\s*(ms|s|min|m|h|d)?\s*$/.exec(text);
-  if (!match) return NaN;
-  const unit = UNITS.find((one) => one[0] === (match[2] === "m" ? "min" : match[2] || "s"));
+  const match = /^\s*(\d+)\s*(ms|s|min|m|h|d)\s*$/.exec(text);
+  if (!match) return text.trim() === "0" ? 0 : NaN;
+  const unit = UNITS.find((one) => one[0] === (match[2] === "m" ? "min" : match[2]));
   return match[1] * (unit ? unit[1] : 1);
 }
 
@@ -76,5 +84,8 @@ function read_span(text) {
 export function read_figure(label, text, is_span) {
   const number = is_span ? read_span(text) : parseInt(/^\s*\d+\s*$/.test(text) && text);
   if (Number.isSafeInteger(number)) return number;
-  throw new Error(`${label}: enter ${is_span ? "a duration such as 30 s or 5 min" : "a whole number"}.`);
+  throw field_error(label, `enter ${is_span ? "a duration such as 30 s or 5 min, with its unit" : "a whole number"}.`);
 }
+
+// Returns an error that a form shows beside the field with this label.
+export const field_error = (label, text) => Object.assign(new Error(`${label}: ${text}`), {field: label});

@@ -1,6 +1,6 @@
 // The Workers page, which lists the worker processes with their queues and jobs, and lets an operator shut them down.
-import {ask, bar, button, count, el, get, lead_in, many, next_page, note, now, quiet, send, site, span, table, tag,
-  to, under} from "./kit.js";
+import {ask, bar, button, count, el, get, get_all, lead_in, many, may, next_page, note, now, quiet, send, site, span, table, tag,
+  to, under, UNKNOWN} from "./kit.js";
 import {is_pooled, load_claims, merge_pooled, worker_name} from "./serving.js";
 
 // Returns the session with this id from a cache, which is refilled on a miss. Returns undefined if the session is unknown.
@@ -37,6 +37,19 @@ async function end_sessions(sessions) {
   return {released};
 }
 
+// Requeues the jobs of a quiet or stopping worker, and keeps its session, which holds that request. Any other worker could claim
+// the jobs again while it hangs, so its session has to end.
+async function release_held({id: session}) {
+  const held = (await get_all(["jobs"], {state: "executing", session, stale: false})).map(({id, token}) => ({id, token}));
+  let released = 0;
+  while (held.length > 0) {
+    const {jobs: rows} = await send("POST", ["jobs", "release"], {jobs: held.splice(0, PAGE_ROWS)});
+    if (rows.some((row) => row.status >= 500)) throw new Error(UNKNOWN);
+    released += rows.filter((row) => !row.type).length;
+  }
+  return {released};
+}
+
 // Links to the worker's jobs, unless they belong to several sessions.
 function jobs(row) {
   const busy = busy_sessions(row);
@@ -44,12 +57,13 @@ function jobs(row) {
 }
 
 function release(session) {
+  const stays = session.wish && !session.members && may("claim", "*");
   ask({
     title: `Release the jobs of ${worker_name(session)}?`, button: "Release jobs", is_danger: true,
     body: (session.members ? "This affects all SQS consumers and all workers without a session. " : "") +
-      `Use this if the worker has hung or crashed. Its session is closed, and ${many(session.jobs, "job is", "jobs are")} requeued ` +
-      "immediately. If the worker is still alive, those jobs may run twice.",
-    submit: () => end_sessions(busy_sessions(session)),
+      `Use this if the worker has hung or crashed. ${many(session.jobs, "job is", "jobs are")} requeued immediately. If the worker is still ` +
+      "alive, those jobs may run twice." + (stays ? "" : " Its session is closed, so it leaves this list until it opens a new one."),
+    submit: () => (stays ? release_held(session) : end_sessions(busy_sessions(session))),
     said: ({released}) => `${many(released, "job was", "jobs were")} requeued.`,
   });
 }
@@ -65,7 +79,7 @@ function buttons(session) {
     !is_pooled(session) && session.wish === null && wish("quiet", "Quiet", "The worker stops claiming jobs and finishes its current jobs. The process keeps running."),
     !is_pooled(session) && session.wish !== "stop" &&
       wish("stop", "Shut down", "The worker stops claiming jobs and exits. Jobs that do not finish within its grace period are requeued."),
-    button("Release jobs…", () => release(session), {class: "small careful", on: "*", whom: who}));
+    session.jobs > 0 && button("Release jobs…", () => release(session), {class: "small careful", on: "*", whom: who}));
 }
 
 // Lists the worker's queues. A queue gets a link only if it exists, because a worker can wait on a queue that has never had a job.
@@ -77,7 +91,7 @@ function queues({queues: names, is_unknown}) {
 
 const COLUMNS = [
   ["Worker", (session) => [el("span.lead", worker_name(session)), session.wish && !is_pooled(session) && tag(WISHES[session.wish], "held"),
-    under(is_pooled(session) ? "shared by SQS consumers and workers without a session" : session.pid ? "pid " + session.pid : "")], "",
+    is_pooled(session) && under("shared by SQS consumers and workers without a session")], "",
   (session) => worker_name(session) + " " + session.opened_at_ms],
   ["Queues", queues, "names"],
   ["Jobs", jobs, "n"],

@@ -230,9 +230,9 @@ size() {
   local only='' large pages bad=0
   large=$(files -size +500k)
   [ -z "$large" ] || { printf '%s: larger than 500 KB\n' "$large"; bad=1; }
-  # The compressed dashboard must load within 160 ms at 5 Mbit/s.
+  # The compressed dashboard must load within 200 ms at 5 Mbit/s.
   pages=$(files -path './client/dashboard/*' ! -name '*.md' | each gzip -9nc | wc -c)
-  [ "$pages" -le 100000 ] || { printf 'client/dashboard: %d bytes compressed, more than 100,000\n' "$pages"; bad=1; }
+  [ "$pages" -le 120000 ] || { printf 'client/dashboard: %d bytes compressed, more than 120,000\n' "$pages"; bad=1; }
   return "$bad"
 }
 

@@ -14,44 +14,47 @@
 #define SVG    "image/svg+xml"
 
 /* Every dashboard file must be listed here. */
-#define PART_TABLE(PART)                    \
-    PART(index, "index.html", HTML)         \
-    PART(style, "style.css", CSS)           \
-    PART(icon, "icon.svg", SVG)             \
-    PART(api, "api.js", SCRIPT)             \
-    PART(app, "app.js", SCRIPT)             \
-    PART(batches, "batches.js", SCRIPT)     \
-    PART(chart, "chart.js", SCRIPT)         \
-    PART(cluster, "cluster.js", SCRIPT)     \
-    PART(dialog, "dialog.js", SCRIPT)       \
-    PART(dom, "dom.js", SCRIPT)             \
-    PART(tasks, "tasks.js", SCRIPT)         \
-    PART(enqueue, "enqueue.js", SCRIPT)     \
-    PART(errors, "errors.js", SCRIPT)       \
-    PART(events, "events.js", SCRIPT)       \
-    PART(job, "job.js", SCRIPT)             \
-    PART(jobs, "jobs.js", SCRIPT)           \
-    PART(json, "json.js", SCRIPT)           \
-    PART(keys, "keys.js", SCRIPT)           \
-    PART(kit, "kit.js", SCRIPT)             \
-    PART(now, "now.js", SCRIPT)             \
-    PART(order, "order.js", SCRIPT)         \
-    PART(place, "place.js", SCRIPT)         \
-    PART(poll, "poll.js", SCRIPT)           \
-    PART(preview, "preview.js", SCRIPT)     \
-    PART(problems, "problems.js", SCRIPT)   \
-    PART(groups, "groups.js", SCRIPT)       \
-    PART(queue, "queue.js", SCRIPT)         \
-    PART(queues, "queues.js", SCRIPT)       \
-    PART(run, "run.js", SCRIPT)             \
-    PART(schedules, "schedules.js", SCRIPT) \
-    PART(serving, "serving.js", SCRIPT)     \
-    PART(site, "site.js", SCRIPT)           \
-    PART(table, "table.js", SCRIPT)         \
-    PART(time, "time.js", SCRIPT)           \
-    PART(upstream, "upstream.js", SCRIPT)   \
-    PART(users, "users.js", SCRIPT)         \
-    PART(message, "words.js", SCRIPT)       \
+#define PART_TABLE(PART)                            \
+    PART(index, "index.html", HTML)                 \
+    PART(style, "style.css", CSS)                   \
+    PART(icon, "icon.svg", SVG)                     \
+    PART(api, "api.js", SCRIPT)                     \
+    PART(app, "app.js", SCRIPT)                     \
+    PART(batches, "batches.js", SCRIPT)             \
+    PART(chart, "chart.js", SCRIPT)                 \
+    PART(cluster, "cluster.js", SCRIPT)             \
+    PART(dependents, "dependents.js", SCRIPT)       \
+    PART(dialog, "dialog.js", SCRIPT)               \
+    PART(dom, "dom.js", SCRIPT)                     \
+    PART(tasks, "tasks.js", SCRIPT)                 \
+    PART(enqueue, "enqueue.js", SCRIPT)             \
+    PART(errors, "errors.js", SCRIPT)               \
+    PART(events, "events.js", SCRIPT)               \
+    PART(job, "job.js", SCRIPT)                     \
+    PART(jobs, "jobs.js", SCRIPT)                   \
+    PART(json, "json.js", SCRIPT)                   \
+    PART(keys, "keys.js", SCRIPT)                   \
+    PART(kit, "kit.js", SCRIPT)                     \
+    PART(now, "now.js", SCRIPT)                     \
+    PART(order, "order.js", SCRIPT)                 \
+    PART(place, "place.js", SCRIPT)                 \
+    PART(poll, "poll.js", SCRIPT)                   \
+    PART(preview, "preview.js", SCRIPT)             \
+    PART(problems, "problems.js", SCRIPT)           \
+    PART(groups, "groups.js", SCRIPT)               \
+    PART(queue, "queue.js", SCRIPT)                 \
+    PART(queues, "queues.js", SCRIPT)               \
+    PART(retention, "retention.js", SCRIPT)         \
+    PART(run, "run.js", SCRIPT)                     \
+    PART(schedule_form, "schedule_form.js", SCRIPT) \
+    PART(schedules, "schedules.js", SCRIPT)         \
+    PART(serving, "serving.js", SCRIPT)             \
+    PART(site, "site.js", SCRIPT)                   \
+    PART(table, "table.js", SCRIPT)                 \
+    PART(time, "time.js", SCRIPT)                   \
+    PART(upstream, "upstream.js", SCRIPT)           \
+    PART(users, "users.js", SCRIPT)                 \
+    PART(message, "words.js", SCRIPT)               \
     PART(workers, "workers.js", SCRIPT)
 
 /* The Content-Security-Policy, which allows only resources from this origin. Its last two

@@ -50,8 +50,8 @@ class EnqueueTest(BrowserTest):
     def test_invalid_json_is_rejected_and_a_double_click_enqueues_one_job(self):
         self.open(DESK, "jobs")
         self.button("Enqueue a job").click()
-        self.fill(worker="charge", queue="typed", args="{'to': 'ada'}", tags="a, b", delay="1 h")
-        self.submit("The arguments are not valid JSON")
+        self.fill(worker="charge", queue="typed", args="{'to': 'ada'}", tags="a\n b", delay="1 h")
+        self.submit("Arguments: not valid JSON")
         self.fill(args='{"id": 9007199254740993}')
         ActionChains(self.browser, duration=0).double_click(self.find("dialog [type=submit]")).perform()
         self.until_text("Scheduled to run in")
@@ -129,7 +129,7 @@ class EnqueueTest(BrowserTest):
                 self.js("document.querySelector('.said button')?.click();" + (LOSE_RESPONSE if is_lost else ""))
                 self.record_messages()
                 self.button(label).click()
-                self.until_message("not responding" if is_lost else "enqueued")
+                self.until_message("outcome is unknown" if is_lost else "enqueued")
                 self.assertEqual(len(jobs_in("original")) - before, created, label)
 
     def test_a_form_that_is_closed_in_mid_request_reports_the_failure_and_can_be_repeated(self):

@@ -74,7 +74,7 @@ class LiveListsTest(BrowserTest):
         self.addCleanup(self.browser.get, "about:blank")
         self.open(DESK, "jobs?queue=overload")
         rows = self.js(ROWS)
-        self.js("window.real = fetch; window.fetch = async () => new Response('', {status: 503})")
+        self.js("window.real = fetch; window.fetch = async () => Response.json({type: 'urn:kathikon:overloaded'}, {status: 503})")
         self.until(lambda: "HTTP status 503" in self.find("body").text)
         self.assertEqual(self.js(ROWS), rows)
         self.js("window.fetch = real")

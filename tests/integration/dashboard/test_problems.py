@@ -175,6 +175,13 @@ class ProblemsTest(BrowserTest):
                      "text": f"kathikon_is_leader {is_leader}\nkathikon_voters_spare 0\n"}
             self.assertIn(words, dict(self.browser.execute_async_script(JUDGE, facts))["KathikonNodeDown 3"])
 
+    def test_a_problem_names_its_node(self):
+        self.open(EMPTY)
+        facts = {"now_ms": NOW, "cluster": cluster(), "queues": [], "history": history(),
+                 "text": "kathikon_disk_free_bytes 5\nkathikon_voters_unavailable 1"}
+        facts["cluster"]["nodes"][2]["lag_ms"] = 9000
+        self.assertRegex("|".join(words for _, words in self.browser.execute_async_script(JUDGE, facts)), r"Node 3 lags the most\.\|Node 1 has only 5 B")
+
     def test_an_emptied_majority_is_not_mistaken_for_an_election(self):
         self.open(EMPTY)
         facts = {"now_ms": NOW, "cluster": cluster(leader=None), "queues": [], "history": history(), "text": ""}

@@ -138,6 +138,8 @@ class TasksTest(BrowserTest):
 
     def test_errors_are_grouped_by_type_and_then_by_message(self):
         self.open(NODE, "errors")
+        self.until_text("149 jobs, 3 errors.")
+        self.button("Group by exception type").click()
         self.until_text("149 jobs, 2 errors.")
         self.check("errors-types")
         self.button("ConnectionError").click()

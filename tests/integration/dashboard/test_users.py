@@ -22,8 +22,8 @@ def sqs(action, **members):
 
 class UsersTest(BrowserTest):
     def tearDown(self):
-        """Ignores 401 responses, which this test causes on purpose."""
-        self.assertEqual([message for message in self.errors() if "401 (Unauthorized)" not in message], [])
+        """Ignores 401 responses, which this test causes on purpose, and the response that tells the form that a name is free."""
+        self.assertEqual([message for message in self.errors() if not re.search("status of 401|stale=false.*status of 404", message)], [])
 
     def dialog(self):
         return self.js("return document.querySelector('dialog')?.innerText || ''")
@@ -102,7 +102,7 @@ class UsersTest(BrowserTest):
         for page, actions[page] in self.walk(pages):
             self.assertNotIn("card-4242", self.text(), page)
             self.assertNotRegex(" ".join(actions[page]), "Delete|Edit|Copy and edit|Settings|Run now|Cancel…", page)
-            self.assertEqual("Hidden" in self.text(), page.startswith("jobs"), page)
+            self.assertEqual("Hidden" in self.text(), page.startswith(("jobs", "schedules/")), page)
         self.assertEqual(actions["jobs/" + job], {"Retry now", "Run a copy"})
         self.assertEqual(actions["schedules/mail"], {"Pause: mail"})
         self.assertIn("Retry 1 job…", actions["jobs?state=discarded"])
