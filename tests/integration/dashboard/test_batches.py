@@ -55,8 +55,8 @@ class BatchesTest(BrowserTest):
         self.open(FLEET, "batches/" + batch)
         self.until_text("gallery.build will be enqueued when the batch finishes.")
         self.assertEqual(self.find("h1").text, "Batch of 3 jobs, then gallery.build")
-        self.assertRegex(self.rows()[1], r'(?s){"image": 0}.*Completed.*{"size":%s}' % NUMBER)
-        self.assertRegex(self.rows()[2], r'(?s){"image": 1}.*Discarded.*' + MARKUP)
+        self.assertRegex(self.rows()[0], r'(?s){"image": 0}.*Completed.*{"size":%s}' % NUMBER)
+        self.assertRegex(self.rows()[1], r'(?s){"image": 1}.*Discarded.*' + MARKUP)
         discard(last, "file is truncated")
         self.until(lambda: "Available" in "".join(self.rows("Callback job")) and "file is truncated" in self.text())
         self.check("batch-failed")
@@ -89,7 +89,7 @@ class BatchesTest(BrowserTest):
             discard(job, "out of memory")
         self.open(FLEET, "batches/" + batch)
         for page in range(6):  # The node's pages have 100 members, so this crosses from one to the next.
-            wanted = [f'{{"image": {30 + 25 * page + i}}}' for i in range(25)]
+            wanted = [f'{{"image": {25 * page + i}}}' for i in range(25)]
             self.until(lambda wanted=wanted: [row.split("\n")[1].strip() for row in self.rows()] == wanted, f"page {page}")
             self.button("Next page").click()
         self.button("Discarded").click()
