@@ -8,7 +8,7 @@ from unittest import mock
 import jobs_of_tests as jobs
 from kathikon import Client, JobFailed, ResultDropped, Results, ResultsGone, Unavailable, Worker
 from kathikon._handler import results
-from kathikon._producer import waits
+from kathikon._transport import waits
 from kathikon._transport.http1 import now
 from kathikon.testing import node
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ..errors import Unavailable
 
 if TYPE_CHECKING:
-    from .._transport.connections import Pool, Signal
+    from .connections import Pool, Signal
 
 LONG_POLLS_MAX = 64
 SHORT_POLLS_MAX = 8

@@ -1,9 +1,9 @@
 # frozen_string_literal: true
 
+require_relative "../transport/waits"
 require_relative "batch"
 require_relative "management"
 require_relative "producer"
-require_relative "waits"
 
 module Kathikon
   # A client for a Kathikon cluster. It is thread-safe and remains usable after a fork. Each call
