@@ -48,6 +48,7 @@ type pool struct {
 	lostClaim     time.Time            // when a claim was closed without its jobs
 	control       string               // the latest control request
 	quiet         bool                 // claim no more jobs, but let running jobs continue
+	wasRenewed    bool                 // a heartbeat has succeeded since declareAgain last ran
 	isDeclared    bool                 // the cluster has stored the session's tasks
 	stopping      bool
 	forced        bool // skip the grace period
@@ -231,11 +232,13 @@ func (p *pool) declare(session string) error {
 	return err
 }
 
-// declareAgain repeats a declaration that the cluster could not store.
+// declareAgain repeats a declaration that the cluster could not store. It does so only just after a heartbeat,
+// because it would revive a session that has ended.
 func (p *pool) declareAgain() error {
-	sleep(p.lifetime, shortest(maxHeartbeatInterval, p.environment.sessionLifetime()/3))
+	sleep(p.lifetime, time.Second)
 	p.mu.Lock()
-	session, isDue := p.session, p.session != "" && !p.isDeclared && !p.quiet
+	session, isDue := p.session, p.session != "" && p.wasRenewed && !p.isDeclared && !p.quiet
+	p.wasRenewed = false
 	p.mu.Unlock()
 	if !isDue {
 		return nil
@@ -292,7 +295,7 @@ func (p *pool) heartbeat() error {
 	err := p.client.call(p.lifetime, request{method: http.MethodPost, path: "/v1/sessions/" + session + "/heartbeat", timeout: timeout}, &response)
 	p.set(func() {
 		if err == nil && p.session == session {
-			p.lastHeartbeat = sent
+			p.lastHeartbeat, p.wasRenewed = sent, true
 			p.carryOut(p.leases.heartbeat(sent, response.Jobs, &p.claimer.claims))
 		}
 		if response.Wish != "" && response.Wish != p.control {

@@ -33,8 +33,6 @@ enum node_error_rank { NODE_ERROR_UNREACHABLE, NODE_ERROR_REPORTED, NODE_ERROR_S
 
 struct call_engine {
     const char *name; /* The program's name. Not owned. */
-    /* Timeout for connecting to one node. The handshake gets the same time again. */
-    uint32_t connect_timeout_ms;
     struct endpoints endpoints;
     struct dial dial;
     struct open_calls open;
@@ -66,7 +64,9 @@ struct call_engine {
     bool is_shared;
     bool draining; /* The connection is draining and takes no new calls. */
     uint64_t drain_until_ms;
-    uint32_t upload_ms;  /* How long an advancing upload has delayed the pong, up to a limit. */
+    uint32_t upload_ms; /* How long an advancing upload has delayed the pong, up to a limit. */
+    /* Timeout for connecting to one node. The handshake gets the same time again. */
+    uint32_t connect_timeout_ms;
     uint64_t ping_at_ms; /* When the outstanding ping was sent. 0: none. */
     /* The node has responded to no call since this time. 0: no calls are in flight. */
     uint64_t unanswered_since_ms;

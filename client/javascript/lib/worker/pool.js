@@ -52,6 +52,7 @@ export class Pool {
     /** @type {((value?: unknown) => void)[]} */ this.waiters = []; // callbacks waiting for a state change
     /** @type {string?} */ this.session = null;
     /** @type {number?} */ this.declared = null; // the number of tasks that the cluster has stored for the session
+    this.wasRenewed = false; // a heartbeat has succeeded since the last check for new tasks
     this.opening = new AbortController(); // an unreachable cluster must not keep the process alive after the pool has ended
     this.stopping = false; // the worker is shutting down
     this.released = new Set(); // the ids of the jobs that were released during the shutdown
@@ -117,8 +118,10 @@ export class Pool {
   // Declares the tasks that were registered after the start, or that the cluster could not store before.
   async _keepDeclared() {
     while (!this.stopping && !this.over) {
-      await new Promise((resolve) => setTimeout(resolve, this.declared === null ? this.everyMsMax : declareMs).unref());
-      if (!this.session || this.stopping || this.over || this.declared === this.options.tasks.size) continue;
+      await new Promise((resolve) => setTimeout(resolve, declareMs).unref());
+      const isDue = this.declared === null ? this.wasRenewed : this.declared !== this.options.tasks.size; // a repeat must not revive an ended session
+      this.wasRenewed = false;
+      if (!isDue || !this.session || this.stopping || this.over) continue;
       await this._declare(this.session).catch((error) => this.over || this.warn("cannot declare the worker's tasks", error));
     }
   }
@@ -238,6 +241,7 @@ export class Pool {
     if (over === this.session) this.loseSession();
     if (wish) this.options.wish(wish);
     if (!jobs || id !== this.session) return;
+    this.wasRenewed = true;
     const {leases} = this;
     this._perform(leases.heartbeat(jobs, sent, this.claimer.claims));
     const everyMs = Math.min(this.everyMsMax, ...[...leases.held.values()].map(({leaseMs}) => leaseMs / 3));

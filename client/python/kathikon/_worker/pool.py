@@ -59,7 +59,7 @@ class Pool:
         self.changed: asyncio.Event = asyncio.Event()  # wakes the dispatcher
         self.released: set[str] = set()  # the ids of the jobs that were released during the shutdown
         self.session: str | None = None
-        self.is_open = self._quiet = self._served = False
+        self.is_open = self._quiet = self._served = self._was_renewed = False
         self._declared: set[str] | None = None  # the tasks that the cluster has stored for the session
         self._unanswered = 0  # questions to the watchdog
         self._rejected_at: float | None = None
@@ -108,8 +108,10 @@ class Pool:
 
     async def _declare_again(self) -> None:
         """Declare the tasks that were defined after the start, or that the cluster could not store before."""
-        await asyncio.sleep(DECLARE_INTERVAL if self._declared is not None or not self.is_open else self._heartbeat_interval)
-        if self.is_open and not self.is_paused() and self._declared != set(tasks):
+        await asyncio.sleep(DECLARE_INTERVAL)
+        is_due = self._was_renewed if self._declared is None else self._declared != set(tasks)  # a repeat must not revive an ended session
+        self._was_renewed = False
+        if is_due and self.is_open and not self.is_paused():
             await self._open()
 
     # ---- Error handling ----
@@ -259,6 +261,7 @@ class Pool:
             self._watchdog_ready = True
             self.changed.set()
         if "jobs" in message:
+            self._was_renewed = True
             claims, listed = self._claimer.claims, {job["token"]: job["cancel_requested"] for job in message["jobs"]}
             actions = self.leases.heartbeat(message["at"], listed, claims.last, claims.oldest_open())
             self._act(actions, "the lease expired", {job["token"]: job["id"] for job in message["jobs"]})

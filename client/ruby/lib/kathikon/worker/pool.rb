@@ -99,6 +99,7 @@ module Kathikon
       retune_heartbeats
       return if @ended
       change { @is_watched = true } unless @is_watched
+      @was_renewed = true if message["jobs"]
       act { @leases.heartbeat(message["at"], message["jobs"], @claimer.claims) } if message["jobs"]
       @claimer.note_heartbeat if message["jobs"]
       @warnings.log(:cluster, 5, "heartbeat failed: #{message["trouble"]}") if message["trouble"]
@@ -155,9 +156,10 @@ module Kathikon
 
     # Declares the tasks that were defined after the start, or that the cluster could not store before.
     def declare_again
-      sleep(@is_open && !@declared ? @every : DECLARE_INTERVAL)
-      session = @lock.synchronize { @session if may_claim? }
-      declare(session) if session && @declared != Task.declared
+      sleep(DECLARE_INTERVAL)
+      is_due, @was_renewed = (@declared ? @declared != Task.declared : @was_renewed), false # a repeat must not revive an ended session
+      session = @lock.synchronize { @session if is_due && may_claim? }
+      declare(session) if session
     end
 
     def lose_session
