@@ -1527,6 +1527,7 @@ paths:
                   wish: {$ref: '#/components/schemas/Wish'}
                   tasks:
                     type: integer
+                    format: int32
                     description: >-
                       The number of declared tasks, if the request has `tasks`. Missing if the cluster cannot store them yet, because it
                       is full or below feature level 10. The session then takes all tasks, so repeat the request later
