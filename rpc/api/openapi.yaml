@@ -3398,7 +3398,7 @@ components:
           enum: [none, group, queue]
           description: >-
             The job's group or queue starts no job during the delay, for one second to one hour, and the job waits as `retryable`.
-            A job's fourth throttle in a row affects no other job. Ignored below feature level 10, like `reason`
+            A job with three throttles in its history affects no other job. Ignored below feature level 10, like `reason`
         reason: {type: string, description: 'Explains the job until its next claim, as its progress note. Truncated to 255 bytes'}
     Release:
       type: object

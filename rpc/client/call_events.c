@@ -12,9 +12,10 @@
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
 
-/* After this many redirects, stay connected and let the node forward calls to the leader. */
 /* How often a client of a cluster below feature level 10 finds out whether the level has risen. */
-#define DOWNGRADE_MS  2000u
+#define DOWNGRADE_MS 2000u
+
+/* After this many redirects, stay connected and let the node forward calls to the leader. */
 #define REDIRECTS_MAX 3u
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
 #define DRAIN_MS      250u /* How long a draining connection waits for outstanding responses. */
