@@ -186,4 +186,20 @@ TEST(a_task_is_unknown_if_no_worker_of_its_queue_may_have_it)
     fx_check(fx);
 }
 
+TEST(a_requeued_job_says_whether_another_worker_has_its_task)
+{
+    enqueue(2, 2);
+    uint64_t token = fx_claim_one(fx, 1, 2);
+    assert_int_equal(fx_snooze(fx, 2, token, UNKNOWN_TASK_SNOOZE_MS), KTH_OK);
+    for (uint32_t last = 1; last <= 2; last++) {
+        assert_int_equal(declare(2, 1, last), KTH_OK);
+        expect_cause(CAUSE_UNKNOWN_TASK);
+        command_encode_query_cause(fx_query(fx), &(struct query_cause){fx_id(2)});
+        assert_int_equal(read_cause(false).count, last);
+        command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
+        assert_int_equal(read_cause(true).count, last);
+    }
+    fx_check(fx);
+}
+
 EACH_TEST_WITH(setup, fixture_teardown)
