@@ -69,7 +69,9 @@ class FrameworksTest(BrowserTest):
         for job in ask(FLEET, "POST", "jobs/claim", {"queues": ["sqs-reports"], "count": 21})["jobs"]:
             ask(FLEET, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout"})
         self.open(FLEET, "errors?queue=sqs-reports")
-        self.until_text("21 jobs, 2 errors.")
+        self.until_text("21 jobs, 1 error.")
+        self.button("Timeout").click()
+        self.until_text("21 jobs, 2 messages.")
         for row, jobs in (1, "20 jobs"), (2, "1 job"):
             self.find(f"tbody tr:nth-child({row}) button").click()
             self.until(lambda jobs=jobs: self.find("dialog .much").text == jobs)
