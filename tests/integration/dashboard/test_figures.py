@@ -7,8 +7,8 @@ import(location.origin + "/ui/words.js").then(({read_figure}) => done(read_figur
 REFUSED = "At once: enter a whole number."
 CASES = (
     ("1000", False, 1000), (" 5 ", False, 5), ("0", False, 0), ("1.000", False, REFUSED), ("1,000", False, REFUSED), ("", False, REFUSED),
-    ("-1", False, REFUSED), ("1e3", False, REFUSED), ("5 min", True, 300000), ("90", True, 90000),
-    ("1.000 s", True, "At once: enter a duration such as 30 s or 5 min."),
+    ("-1", False, REFUSED), ("1e3", False, REFUSED), ("5 min", True, 300000), ("90 s", True, 90000), ("0", True, 0),
+    *((text, True, "At once: enter a duration such as 30 s or 5 min, with its unit.") for text in ("1.000 s", "90")),
 )
 
 
