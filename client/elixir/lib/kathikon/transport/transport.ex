@@ -137,7 +137,8 @@ defmodule Kathikon.Transport do
   end
 
   defp handle_result({:ok, status, _, headers, body}, call, node) when status >= 300 do
-    error = Error.from_response(status, with({:ok, problem} <- JSON.decode(body), do: problem, else: (_ -> %{})))
+    problem = with {:ok, %{} = problem} <- JSON.decode(body), do: problem, else: (_ -> %{})
+    error = Error.from_response(status, problem)
     ms = with {seconds, _} <- Integer.parse(headers["retry-after"] || ""), do: 1000 * seconds, else: (_ -> 0)
 
     cond do
@@ -148,7 +149,7 @@ defmodule Kathikon.Transport do
         retry(%{call | changed_token: true}, node, error.message, false, 0)
 
       # A proxy's 404 must not pass for a lost job or session.
-      status == 404 and error.type != "not_found" ->
+      status == 404 and problem["type"] != "urn:kathikon:not_found" ->
         retry(call, node, "HTTP status 404 did not come from a node", true, 0)
 
       error.type == "cluster" ->
