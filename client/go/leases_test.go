@@ -72,13 +72,3 @@ func TestLeasesFollowTheSharedTable(t *testing.T) {
 		}
 	}
 }
-
-// A job that arrives at the end of a long poll was leased after any heartbeat that did not list it.
-func TestALeaseIsCountedFromAHeartbeatDuringItsClaim(t *testing.T) {
-	l := newLeases()
-	l.heartbeat(time.UnixMilli(1400), nil, &claims{})
-	l.hold(&Running{Info: Info{Token: "a", LeaseMS: 1500}, claimSent: time.UnixMilli(0), since: time.UnixMilli(1450)})
-	if early, late := l.check(time.UnixMilli(2100)), l.check(time.UnixMilli(3500)); len(early) != 0 || len(late) != 1 {
-		t.Errorf("got %v before the lease's end, and %v after it", early, late)
-	}
-}

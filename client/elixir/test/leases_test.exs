@@ -15,6 +15,14 @@ defmodule LeasesTest do
     end
   end
 
+  test "a heartbeat extends a lease that it omits only if that lease cannot have ended before" do
+    for {sent, until} <- [{1900, 3900}, {2100, 2000}] do
+      {_, before} = Leases.heartbeat(%Leases{}, [], sent, %Claims{})
+      {_, later} = Leases.heartbeat(Leases.hold(%Leases{}, "a", nil, 2000, 0, 2200), [], sent, %Claims{})
+      assert {Leases.hold(before, "a", nil, 2000, 0, 2200).held["a"].until, later.held["a"].until} == {until, until}
+    end
+  end
+
   defp event("hold", step, at, l), do: {[], Leases.hold(l, step["token"], nil, step["lease_ms"], at, at)}
   defp event("end", step, _, l), do: {[], Leases.finish(l, step["token"])}
   defp event("forget", %{"stored" => true} = step, _, l), do: {[], Leases.forget(l, [step["token"]])}

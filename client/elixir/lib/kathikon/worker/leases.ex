@@ -14,13 +14,20 @@ defmodule Kathikon.Leases do
   # - held: the pool's data about each job, with its lease, whose `state` is :live, :expired, :lost or :ended
   # - untracked: {time first seen, last claim then} of the jobs that heartbeats list but `held` lacks
   # - unreported: when a job ended without a stored outcome
-  defstruct held: %{}, untracked: %{}, unreported: %{}
+  # - renewed: when the latest heartbeat was sent
+  defstruct held: %{}, untracked: %{}, unreported: %{}, renewed: nil
   @type t() :: %__MODULE__{}
   @type action() :: {:stop, String.t(), :cancelled | :lost | :expired} | {:release | :fail, map()} | :resend
 
   @spec hold(t(), String.t(), term(), non_neg_integer(), integer(), integer()) :: t()
-  def hold(l, token, data, lease_ms, sent, now),
-    do: put_in(l.held[token], %{data: data, lease_ms: lease_ms, since: now, until: sent + lease_ms, state: :live})
+  def hold(l, token, data, lease_ms, sent, now) do
+    one = %{data: data, lease_ms: lease_ms, since: now, until: sent + lease_ms, state: :live}
+    put_in(l.held[token], renew(one, l.renewed || sent, is_map_key(l.untracked, token)))
+  end
+
+  # If a heartbeat within the lease omits the job, the lease began after that heartbeat.
+  defp renew(one, sent, listed?),
+    do: if(listed? or sent < one.until, do: %{one | until: max(one.until, sent + one.lease_ms)}, else: one)
 
   # Notes that a job has no handler to stop anymore.
   @spec finish(t(), String.t()) :: t()
@@ -47,7 +54,6 @@ defmodule Kathikon.Leases do
   def heartbeat(l, jobs, sent, claims) do
     listed = Map.new(jobs, &{&1["token"], &1})
     {known, unknown} = Map.split(listed, Map.keys(l.held))
-    renew = &if(is_map_key(known, &1), do: %{&2 | until: max(&2.until, sent + &2.lease_ms)}, else: &2)
 
     cancelled =
       for {token, %{"cancel_requested" => true}} <- known, l.held[token].state != :ended, do: {:stop, token, :cancelled}
@@ -61,7 +67,8 @@ defmodule Kathikon.Leases do
     resend = if Enum.all?(unknown, fn {token, _} -> l.untracked[token] end), do: [], else: [:resend]
 
     l = %__MODULE__{
-      held: :maps.map(renew, l.held),
+      held: :maps.map(&renew(&2, sent, is_map_key(known, &1)), l.held),
+      renewed: max(l.renewed || sent, sent),
       untracked: :maps.map(fn token, _ -> l.untracked[token] || {sent, claims.last} end, unknown),
       unreported: Map.filter(l.unreported, fn {token, ended} -> is_map_key(listed, token) or ended >= sent end)
     }
