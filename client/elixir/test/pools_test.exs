@@ -40,7 +40,7 @@ end
 defmodule PoolsTest do
   # Tests the parts of pools, routing and the final-failure hook that the conformance rows cannot express.
   use ExUnit.Case, async: false
-  alias Kathikon.{Admin, Client, Job, Jobs, Plan, Routing, Spool, Testing}
+  alias Kathikon.{Admin, Client, Job, Jobs, Plan, Routing, Spool, Testing, Watchdog}
 
   setup do
     :persistent_term.put(Doomed, self())
@@ -173,4 +173,33 @@ defmodule PoolsTest do
     Process.exit(worker, :kill)
     assert {:error, %{job: %{errors: [%{reason: "the worker's process ended"}]}}} = Kathikon.result(job)
   end
+
+  test "a restarted watchdog spares a running worker, and reports it once it is killed" do
+    worker = start_supervised!({Kathikon, workers: [Doomed], grace: 3600}, restart: :temporary)
+    {:ok, job} = Kathikon.insert(Doomed, %{hang: true}, max_attempts: 1, lease: 3600)
+    assert_receive :running
+    GenServer.stop(Watchdog, :crash)
+    eventually(fn -> Process.whereis(Watchdog) end)
+    assert %{port: port} = :sys.get_state(Watchdog)
+    assert is_port(port)
+    Watchdog.ready()
+    assert {:ok, %{state: :executing}} = Kathikon.fetch(job)
+    Process.exit(worker, :kill)
+    assert {:error, %{job: %{errors: [%{reason: "the worker's process ended"}]}}} = Kathikon.result(job)
+  end
+
+  test "a quiet request for a pool that is already quiet reaches the other pools" do
+    worker = start_supervised!({Kathikon, workers: [Doomed, MyWorker], concurrency: [doomed: 1]})
+    [idle, busy] = :sys.get_state(worker).pools
+    eventually(fn -> :sys.get_state(idle).opened end)
+    # A pool also becomes quiet when another pool serves all its queues.
+    send(idle, :quiet)
+    refute :sys.get_state(busy).quiet
+    {:ok, _} = Kathikon.request("POST", "/v1/sessions/#{:sys.get_state(idle).session}/quiet")
+    send(idle, :heartbeat)
+    eventually(fn -> :sys.get_state(busy).quiet end)
+  end
+
+  # The test's timeout ends the wait.
+  defp eventually(holds?), do: holds?.() || with(:ok <- Process.sleep(20), do: eventually(holds?))
 end

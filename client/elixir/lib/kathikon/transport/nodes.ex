@@ -14,6 +14,7 @@ defmodule Kathikon.Nodes do
   # - {:survey, nodes}: the monotonic time in ms at which to look for a nearer node, and the interval
   # - {:streak, nodes}: the current node, and the survey intervals since it changed or a node failed a survey
   # - {:process}: the random id that all sessions of this VM send
+  # - {:watched, pid}: what the watchdog does with that pool's session after a crash
 
   # Creates the table, which lives as long as the calling process.
   @spec create() :: atom()
@@ -21,6 +22,10 @@ defmodule Kathikon.Nodes do
 
   @spec get(tuple()) :: term()
   def get(key), do: with([{_, value}] <- :ets.lookup(__MODULE__, key), do: value, else: ([] -> nil))
+
+  # Returns the second element and the value of each key that is a pair with this tag.
+  @spec all(atom()) :: [{term(), term()}]
+  def all(tag), do: for([name, value] <- :ets.match(__MODULE__, {{tag, :"$1"}, :"$2"}), do: {name, value})
 
   @spec put(tuple(), term()) :: true
   def put(key, value), do: :ets.insert(__MODULE__, {key, value})

@@ -14,10 +14,13 @@ defmodule Kathikon.Watchdog do
   def start_link(_), do: GenServer.start_link(__MODULE__, nil, name: __MODULE__)
 
   # Sets what happens to the session's jobs if the caller dies: :fail, :release, or :nothing after a
-  # graceful shutdown.
+  # graceful shutdown. The table keeps the plan for a restart of this server.
   def on_crash(client, session, what) do
-    with {:ok, client} <- Sandbox.route(client),
-         do: GenServer.cast(__MODULE__, {self(), {client, Nodes.get({:cluster, client.nodes}), session, what}})
+    with {:ok, client} <- Sandbox.route(client) do
+      plan = {client, Nodes.get({:cluster, client.nodes}), session, what}
+      Nodes.put({:watched, self()}, plan)
+      GenServer.cast(__MODULE__, {self(), plan})
+    end
   end
 
   # Waits until the watchdog VM is listening or has failed to start. A worker must wait before it
@@ -31,7 +34,7 @@ defmodule Kathikon.Watchdog do
   @impl true
   def init(_) do
     Process.flag(:trap_exit, true)
-    {:ok, %{port: nil, plans: %{}, output: "", warned: false, waiting: []}}
+    {:ok, Enum.reduce(Nodes.all(:watched), %{port: nil, plans: %{}, output: "", warned: false, waiting: []}, &watch/2)}
   end
 
   @impl true
@@ -40,14 +43,17 @@ defmodule Kathikon.Watchdog do
   end
 
   @impl true
-  def handle_cast({worker, plan}, s) do
+  def handle_cast(entry, s), do: {:noreply, watch(entry, s)}
+
+  defp watch({worker, plan}, s) do
     if not is_map_key(s.plans, worker), do: Process.monitor(worker)
-    {:noreply, update_watchdog(%{s | port: s.port || open(), plans: Map.put(s.plans, worker, plan)})}
+    update_watchdog(%{s | port: s.port || open(), plans: Map.put(s.plans, worker, plan)})
   end
 
   @impl true
   def handle_info({:DOWN, _, _, worker, _}, s) do
     {plan, plans} = Map.pop(s.plans, worker)
+    Nodes.delete({:watched, worker})
     spawn(WatchdogProcess, :clean_up, [plan])
     {:noreply, update_watchdog(%{s | plans: plans})}
   end
