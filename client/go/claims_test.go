@@ -40,6 +40,18 @@ func TestOnlyDeliveredExtraJobsMakePrefetchingAmple(t *testing.T) {
 	}
 }
 
+func TestNoClaimStartsWhileHeartbeatsLookForTheJobsOfAnUndecodableClaim(t *testing.T) {
+	p := newPool(context.Background(), NewWorker(nil, WorkerConfig{Concurrency: 3}), nil, 0)
+	p.session = "open"
+	one := p.claimer.claims.begin(3, 0)
+	if p.claimer.failed(one, errUndecodable) != nil || p.claimer.failed(one, errUndecodable) == nil || one.isOpen {
+		t.Fatal("the claim was not repeated once and then closed")
+	}
+	if p.claimer.canClaim() {
+		t.Error("the worker would lease more jobs that it cannot read")
+	}
+}
+
 func TestPrefetchedJobsLeaveReservedSlotsToTheJobsOfAnOpenClaim(t *testing.T) {
 	p := newPool(context.Background(), NewWorker(nil, WorkerConfig{Concurrency: 3}), nil, 0)
 	p.slots.busy, p.claimer.claims.reserved = 1, 2

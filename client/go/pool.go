@@ -14,8 +14,8 @@ const (
 	minBackoff           = 100 * time.Millisecond // first delay after a failed request; doubles
 	maxBackoff           = 5 * time.Second
 	leaseCheckInterval   = 200 * time.Millisecond
-	lostClaimTime        = 10 * time.Second // for how long a claim without a usable response causes a heartbeat every second
-	bestEffortTimeout    = time.Second      // timeout for best-effort requests
+	recoveryInterval     = 250 * time.Millisecond // between the heartbeats that look for the jobs of an undecodable claim
+	bestEffortTimeout    = time.Second            // timeout for best-effort requests
 	noTimeout            = time.Duration(1 << 62)
 )
 
@@ -45,7 +45,6 @@ type pool struct {
 	released      map[string]bool      // the ids of the jobs that the shutdown requeues
 	since         map[string]time.Time // timestamps by kind of problem
 	lastHeartbeat time.Time            // when the last successful heartbeat was sent
-	lostClaim     time.Time            // when a claim was closed without its jobs
 	control       string               // the latest control request
 	quiet         bool                 // claim no more jobs, but let running jobs continue
 	wasRenewed    bool                 // a heartbeat has succeeded since declareAgain last ran
@@ -280,7 +279,7 @@ func (p *pool) heartbeat() error {
 		interval = shortest(interval, one.job.lease()/3)
 	}
 	silence := time.Since(p.lastHeartbeat)
-	session, isDue := p.session, silence >= interval || silence >= time.Second && time.Since(p.lostClaim) < lostClaimTime
+	session, isDue := p.session, silence >= interval || silence >= recoveryInterval && p.claimer.recovery > 0
 	p.mu.Unlock()
 	if session == "" {
 		return p.open()
@@ -297,6 +296,9 @@ func (p *pool) heartbeat() error {
 		if err == nil && p.session == session {
 			p.lastHeartbeat, p.wasRenewed = sent, true
 			p.carryOut(p.leases.heartbeat(sent, response.Jobs, &p.claimer.claims))
+			if p.claimer.recovery > 0 {
+				p.claimer.recovery--
+			}
 		}
 		if response.Wish != "" && response.Wish != p.control {
 			p.control = response.Wish
