@@ -56,9 +56,9 @@ test("a step's Set or Response can be ignored, logged and passed on, but throws 
   assert.deepEqual(results, wanted);
   assert.deepEqual(await job.loadCheckpoint(), {...wanted});
   const [response, {ids, late}] = results;
-  for (const use of [() => response?.ok, () => ids.size, () => ids.has(1)]) assert.throws(use, /a step cannot save this (Response|Set);/);
+  for (const use of [() => response?.ok, () => ids.size, () => ids.has(1), () => Array.from(ids)]) assert.throws(use, /a step cannot save this (Response|Set);/);
   assert.throws(() => new Set(ids), TypeError);
-  assert.match(inspect(await late), /Promise/);
+  assert.match(inspect([ids, await late]), /Set.*Promise/);
   await job.saveCheckpoint(results);
 });
 

@@ -288,7 +288,7 @@ test("steps survive a failed attempt, in a function, a thread and a process", as
   worker.handle("function", steps).handle("thread", module).handle("process", module, {process: true}).start();
   await Promise.all(["function", "thread", "process"].map(async (task) => {
     const job = await client.enqueue(task, {}, {queue: "steps", group: task});
-    assert.deepEqual(await job.result(soon), {group: task, attempt: 2, checkpoint: {charge: {attempt: 1, at: "1970-01-01T00:00:00.000Z", reply: {kathikon_unsaved: "Response"}}, mail: 2}});
+    assert.deepEqual(await job.result(soon), {group: task, attempt: 2, checkpoint: {charge: {attempt: 1, at: "1970-01-01T00:00:00.000Z", reply: {kathikon_unsaved: "Response"}, ids: {kathikon_unsaved: "Set"}}, mail: 2}});
   }));
 });
 

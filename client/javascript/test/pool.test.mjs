@@ -28,7 +28,7 @@ async function claims(...answers) {
   const client = {transport: {call, settings: {nodes: [{}]}}};
   const does = () => ({run: async () => ({outcome: ["complete", {}]}), timeLimitMs: Infinity});
   const pool = poolOf({client, name: "", concurrency, does});
-  await pool.claimer.run();
+  await pool.run();
   return sent;
 }
 

@@ -116,7 +116,6 @@ export class Lease {
   }
 
   get checkpoint() {
-    const warn = (error) => this.pool.warn(`job ${this.id}: the cluster is too full to save a step, so a retry may repeat the step`, error, 0);
     const admit = (name, isCleanup) => {
       if (!this.stopped || (isCleanup && this.mayCleanUp && !this.ended && !this.pool.over)) return;
       const advice = this.mayCleanUp ? ". If the step cleans up after a cancellation, pass {cleanup: true}" : "";
@@ -124,8 +123,12 @@ export class Lease {
       this.pool.logJob(`kathikon: job ${this.id} (${this.claimed.worker}): step "${name}" did not run, because ${why}`, "warning");
       throw this.see(this.stopped);
     };
-    this.saved = this.saved || new Checkpoint(clusterStore(this.pool.client.transport, this), admit, warn);
+    this.saved = this.saved || new Checkpoint(clusterStore(this.pool.client.transport, this), admit, this._warn.bind(this));
     return this.saved;
+  }
+
+  _warn(/** @type {string} */ text, /** @type {unknown} */ error) {
+    this.pool.warn(`job ${this.id}: ${text}`, error, 0);
   }
 
   // Asks the handler to stop, and returns the error that the handler sees. The first reason wins.
@@ -223,10 +226,9 @@ export class Lease {
     if (this.isOverdue) throw this.see(this.stop("time limit"));
   }
 
-  // Runs the handler inside the transaction hook. A failed save must not fail a job whose work is committed.
+  // Runs the handler inside the transaction hook.
   transact(hook, handle) {
-    const warn = (error) => this.pool.warn(`job ${this.id}: its progress was committed but not saved, so a retry may repeat its work`, error, 0);
-    return this.transaction.run(hook, handle, {afterCommit: () => this.saved?.commit().catch(warn), afterRollback: () => this.saved?.rollBack()});
+    return this.transaction.run(hook, handle, {afterCommit: () => this.saved?.commit(), afterRollback: () => this.saved?.rollBack(), warn: this._warn.bind(this)});
   }
 
   // Throws Stopped after a handler has returned, if a stop has reached it, because its work may be incomplete. In a

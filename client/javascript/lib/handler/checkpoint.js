@@ -20,8 +20,9 @@ const mark = (/** @type {string} */ key, /** @type {any} */ value) =>
 // Makes a marker throw when a property of its lost type is read. It can still be logged, passed on and awaited.
 function guard(/** @type {string} */ key, /** @type {any} */ value) {
   const get = () => { throw new TypeError(`a step cannot save this ${value.kathikon_unsaved}; return plain data from the step`); };
-  const names = Object.getOwnPropertyNames(Object(globalThis)[value?.kathikon_unsaved]?.prototype || {});
-  for (const name of names) if (!(name in value) && name !== "then") Object.defineProperty(value, name, {get});
+  const lost = Object(globalThis)[value?.kathikon_unsaved]?.prototype || {};
+  for (const name of Object.getOwnPropertyNames(lost)) if (!(name in value) && name !== "then") Object.defineProperty(value, name, {get});
+  if (lost[Symbol.iterator]) Object.defineProperty(value, Symbol.iterator, {value: get}); // Array.from() would return []
   return value;
 }
 
@@ -65,7 +66,7 @@ function encode(value) {
 
 export class Checkpoint {
   // The store has read() and write(fields), where the fields are {checkpoint} or {}. admit(name, isCleanup) throws if a
-  // step must not start. warn(error) is called for the first step that a full cluster cannot save.
+  // step must not start. warn(text, error) is called for the first step that a full cluster cannot save.
   constructor(store, admit, warn) {
     Object.assign(this, {store, admit, warn, hasWarned: false, fields: null});
     this.idle = Promise.resolve(); // resolves once the loads and saves that have begun are over, and never rejects
@@ -200,7 +201,7 @@ export class Checkpoint {
       await this._write(checkpoint);
     } catch (error) {
       if (!(error instanceof Full)) throw error;
-      if (!this.hasWarned) this.warn(error);
+      if (!this.hasWarned) this.warn("the cluster is too full to save a step, so a retry may repeat the step", error);
       Object.assign(this, {fields: {checkpoint}, hasWarned: true});
     }
   }

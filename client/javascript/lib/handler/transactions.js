@@ -14,9 +14,10 @@ export class Transaction {
    * Calls hook(next), where next() runs the handler. A hook can call next() again after a rollback.
    * @param {(next: () => Promise<void>) => unknown} hook
    * @param {() => Promise<void>} handle
-   * @param {{afterCommit: () => unknown, afterRollback: () => void}} deferred Saves or forgets what has waited.
+   * @param {{afterCommit: () => Promise<void> | undefined, afterRollback: () => void, warn: (text: string, error: unknown) => void}} deferred
+   *   Saves or forgets what has waited. A failed save only warns, because it must not fail a job whose work is committed.
    */
-  async run(hook, handle, {afterCommit, afterRollback}) {
+  async run(hook, handle, {afterCommit, afterRollback, warn}) {
     let hasSucceeded = false;
     try {
       await callHook(hook, async () => {
@@ -27,7 +28,8 @@ export class Transaction {
       });
       if (hasSucceeded) this.isOpen = this.hasUnmarkedSave = false;
     } finally {
-      await (this.isOpen ? afterRollback() : afterCommit());
+      if (this.isOpen) afterRollback();
+      else await afterCommit()?.catch((error) => warn("its progress was committed but not saved, so a retry may repeat its work", error));
     }
   }
 }

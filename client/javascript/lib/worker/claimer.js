@@ -1,7 +1,7 @@
 // Sends a pool's claims: their sizes, poll times and retries.
 import {setImmediate} from "node:timers/promises";
 import {now} from "../base/clock.js";
-import {KathikonError, NotFound, Stopped, isTransient} from "../errors.js";
+import {KathikonError, Stopped} from "../errors.js";
 import {Claims} from "./claims.js";
 import {nameOf} from "./plan.js";
 import {Prefetch} from "./prefetch.js";
@@ -14,35 +14,24 @@ const extraWaitMs = 500; // the long-poll time while other claims are open, beca
 const overdueMs = 300; // a response that is this late may be lost, so a heartbeat then lists and renews the claim's jobs
 const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
 const reopenMs = 100; // the delay before an expired session is replaced
-const pauseMsMax = 5000;
-const rejectedMs = 60000; // a standalone worker exits after its only cluster has rejected it for this long
 const claimMax = 1000; // the cluster's limit on the jobs in one claim
 const leasesMax = 4096; // the cluster's limit on the jobs that one session holds
 
 export class Claimer {
   /**
    * @param {import("./pool.js").Pool} pool
-   * @param {{queues: string[], optional?: string[], concurrency: number, prefetch?: number, survivesRejection?: boolean}} options
+   * @param {{queues: string[], optional?: string[], concurrency: number, prefetch?: number}} options
    *   `optional` has the queues that the pool serves only if its user may claim from them.
    */
-  constructor(pool, {queues, optional = [], concurrency, prefetch = 0, survivesRejection}) {
+  constructor(pool, {queues, optional = [], concurrency, prefetch = 0}) {
     this.pool = pool;
     this.queues = queues;
     this.optional = optional.map(nameOf);
-    this.survivesRejection = survivesRejection;
     this.claims = new Claims();
     this.prefetch = new Prefetch(prefetch, concurrency, pool.slots.giveBack.bind(pool.slots));
-    this.rejectedAt = -Infinity; // since when the cluster has rejected all claims, or 0; a rejection at startup is fatal
-    /** @type {Error?} */ this.rejection = null; // the error that ends run()
     this.waitMs = busyWaitMs;
     this.waitMsMax = waitMs; // at most half of the shortest lease so far, because a lease is counted from the start of its poll
     this.quiet = false;
-  }
-
-  /** Claims jobs until the pool ends. Errors are logged and retried. Only a rejection by the cluster is thrown. */
-  async run() {
-    await this._repeat(() => this._dispatch(), () => !this.rejection);
-    if (this.rejection) throw this.rejection;
   }
 
   /** Stops claiming jobs and releases the unstarted ones. Running jobs continue. */
@@ -88,42 +77,17 @@ export class Claimer {
     return (this._free > 0 || (claims.isPrefetchAmple && prefetch.needsRefill)) && leases.held.size - slots.overdue.size < heldMax && this._room > 0;
   }
 
-  /** Calls `step` for as long as `isWanted()` holds, and backs off after errors. */
-  async _repeat(/** @type {() => Promise<void>} */ step, /** @type {() => boolean} */ isWanted) {
-    const {pool} = this;
-    const isDone = () => pool.over || !isWanted();
-    for (let pause = 100; !isDone(); ) {
-      try {
-        await step();
-        pause = 100;
-        continue;
-      } catch (/** @type {any} */ error) {
-        if (isDone()) return;
-        if (error instanceof NotFound || error.type === "session") pool.loseSession();
-        else if (error instanceof KathikonError && !isTransient(error)) {
-          this.rejectedAt = this.rejectedAt || now();
-          if (!this.survivesRejection && now() > this.rejectedAt + rejectedMs) this.rejection = error;
-          else pool.warn(`${pool.address}: the cluster rejected this worker`, error, rejectedMs, "error");
-          pool.wake();
-          pause = pauseMsMax;
-        } else pool.warn("cannot claim jobs", error);
-      }
-      await pool.until(isDone, pause);
-      pause = Math.min(2 * pause, pauseMsMax);
-    }
-  }
-
   /** Waits until claims are due, and starts them in the background. */
-  async _dispatch() {
+  async dispatch() {
     const {pool} = this;
     if (!pool.session) await pool.openSession();
-    await pool.until(() => pool.over || this.rejection || !pool.session || this._canClaim());
+    await pool.until(() => pool.over || pool.rejection || !pool.session || this._canClaim());
     if (!pool.session) await pool.until(() => pool.over, reopenMs);
     if (pool.leases.held.size > 0) await setImmediate(); // jobs that finish in this iteration of the event loop share the claim
     while (this._canClaim()) {
       const free = Math.min(this._free, this._room);
       const claim = this.claims.begin(free, Math.min(this.prefetch.wanted, this._room - free));
-      this._repeat(() => this._claim(claim), () => this.claims.open.includes(claim));
+      pool.repeat(() => this._claim(claim), () => this.claims.open.includes(claim));
     }
   }
 
@@ -134,7 +98,7 @@ export class Claimer {
     pool.wake();
     if (!response || !this.claims.open.includes(claim)) return;
     const {jobs, bytes, sent} = response;
-    this.rejectedAt = 0;
+    pool.rejectedAt = 0;
     this.waitMs = jobs.length > 0 ? busyWaitMs : waitMs;
     prefetch.noteClaim(claim, jobs.length, bytes);
     this.claims.finish(claim, jobs.length, prefetch.isAmple);

@@ -29,7 +29,7 @@ export class Engine {
   // Resolves when a shutdown begins. Rejects if the watchdog cannot start or the worker's only cluster rejects it.
   run() {
     const [first] = this.pools;
-    return Promise.race([first.until(() => first.stopping), ...this.pools.map((pool) => this.watchdog.ready.then(() => pool.claimer.run()))]);
+    return Promise.race([first.until(() => first.stopping), ...this.pools.map((pool) => this.watchdog.ready.then(() => pool.run()))]);
   }
 
   stopClaiming() {

@@ -31,8 +31,9 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     const roundTrip = (value) => JSON.parse(JSON.stringify([value], (key, one) =>
       (one?.[Symbol.toStringTag] && typeof one === "object" && Object.keys(one).length === 0 ? {kathikon_unsaved: one[Symbol.toStringTag]} : one)), (key, one) => {
       const get = () => { throw new TypeError("a step cannot save this " + one.kathikon_unsaved + "; return plain data from the step"); };
-      const names = Object.getOwnPropertyNames(globalThis[one?.kathikon_unsaved]?.prototype || {});
-      for (const name of names) if (!(name in one) && name !== "then") Object.defineProperty(one, name, {get});
+      const lost = globalThis[one?.kathikon_unsaved]?.prototype || {};
+      for (const name of Object.getOwnPropertyNames(lost)) if (!(name in one) && name !== "then") Object.defineProperty(one, name, {get});
+      if (lost[Symbol.iterator]) Object.defineProperty(one, Symbol.iterator, {value: get});
       return one;
     })[0];
     const step = async (name, does, options) => {

@@ -7,7 +7,7 @@ import {now, timerMsMax} from "../base/clock.js";
 import {cut, reasonOf} from "../base/reason.js";
 import {shared} from "../base/shared.js";
 import {addressOf} from "../base/typed.js";
-import {KathikonError} from "../errors.js";
+import {KathikonError, NotFound, isTransient} from "../errors.js";
 import {Lease} from "../handler/attempt.js";
 import {newId} from "../producer/job.js";
 import {Claimer} from "./claimer.js";
@@ -22,6 +22,8 @@ const defaultTtlMs = 60000; // the cluster's default lifetime of a session
 const closeTimeoutMs = 1000; // timeout for closing the session
 const cleanupMs = 2000; // the last part of the grace period, in which aborted handlers can clean up
 const declareMs = 1000; // interval between checks for new tasks
+const pauseMsMax = 5000; // between the tries of a request
+const rejectedMs = 60000; // a standalone worker exits after its only cluster has rejected it for this long
 const warnIntervalMs = 5000; // minimum interval between identical warnings
 const warningsMax = 1000; // maximum number of remembered warnings
 // The watchdog's time to answer is counted in short waits, so that a blocked event loop does not use it up.
@@ -31,8 +33,8 @@ const answerWaits = 4;
 const textOf = (/** @type {unknown} */ error) => (typeof error === "string" ? error : error instanceof KathikonError ? error.message : reasonOf(error));
 
 /**
- * @typedef {{client: any, name: string, ttlMs?: number, tasks: Map<string, unknown>}} Session `ttlMs` is its lifetime, unless that is
- *   the cluster's default. `tasks` can grow while the pool runs.
+ * @typedef {{client: any, name: string, ttlMs?: number, tasks: Map<string, unknown>, survivesRejection?: boolean}} Session `ttlMs` is its
+ *   lifetime, unless that is the cluster's default. `tasks` can grow while the pool runs.
  * @typedef {object} Callbacks
  * @property {(text: string) => void} wish Receives control requests.
  * @property {(text: string, level: string, error?: unknown) => void} log
@@ -54,6 +56,8 @@ export class Pool {
     /** @type {number?} */ this.declared = null; // the number of tasks that the cluster has stored for the session
     this.wasRenewed = false; // a heartbeat has succeeded since the last check for new tasks
     this.opening = new AbortController(); // an unreachable cluster must not keep the process alive after the pool has ended
+    this.rejectedAt = -Infinity; // since when the cluster has rejected all claims, or 0; a rejection at startup is fatal
+    /** @type {Error?} */ this.rejection = null; // the error that ends run()
     this.stopping = false; // the worker is shutting down
     this.released = new Set(); // the ids of the jobs that were released during the shutdown
     this.isClosing = false; // the grace period has ended
@@ -94,6 +98,41 @@ export class Pool {
 
   logLateError(/** @type {string} */ id, /** @type {unknown} */ error) {
     this.warn(`job ${id} caused an unhandled error after its attempt had ended`, error, 0, "error");
+  }
+
+  // Claims jobs until the pool ends. Errors are logged and retried. Only a rejection by the cluster is thrown.
+  async run() {
+    await this.repeat(() => this.claimer.dispatch(), () => !this.rejection);
+    if (this.rejection) throw this.rejection;
+  }
+
+  // Calls `step` for as long as `isWanted()` holds, and backs off after errors.
+  async repeat(/** @type {() => Promise<void>} */ step, /** @type {() => boolean} */ isWanted) {
+    const isDone = () => this.over || !isWanted();
+    for (let pause = 100; !isDone(); ) {
+      try {
+        await step();
+        pause = 100;
+        continue;
+      } catch (/** @type {any} */ error) {
+        if (isDone()) return;
+        if (error instanceof NotFound || error.type === "session") this.loseSession();
+        else if (error instanceof KathikonError && !isTransient(error)) {
+          this._handleRejection(error);
+          pause = pauseMsMax;
+        } else this.warn("cannot claim jobs", error);
+      }
+      await this.until(isDone, pause);
+      pause = Math.min(2 * pause, pauseMsMax);
+    }
+  }
+
+  // After startup, a rejection may be temporary, as during token rotation.
+  _handleRejection(/** @type {Error} */ error) {
+    this.rejectedAt = this.rejectedAt || now();
+    if (!this.options.survivesRejection && now() > this.rejectedAt + rejectedMs) this.rejection = error;
+    else this.warn(`${this.address}: the cluster rejected this worker`, error, rejectedMs, "error");
+    this.wake();
   }
 
   // ---- The session ----
