@@ -1,7 +1,8 @@
 /* reruns.h - Links a job to its reruns, so that downstream jobs read the newest result.
  *
- * The first original has JOB_OPTION_RERUNS, with the ids of its newest copy and of the last copy
- * that had completed before, or zero. A copy names the first original in JOB_OPTION_RERUN_OF, or in
+ * The first original has JOB_OPTION_RERUNS, with the ids of its newest copy, of up to two copies that
+ * were unfinished when that one was made, and of the last copy that had completed. The newest of them
+ * that has not failed counts. A copy names the first original in JOB_OPTION_RERUN_OF, or in
  * JOB_OPTION_ORIGINAL if it is the copy of a copy. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_RERUNS_H
 #define KTH_RAFT_FSM_STATE_RERUNS_H

@@ -83,16 +83,15 @@ struct model_job {
     bool is_prefetched;    /* These flags describe the latest lease. */
     bool is_isolated;
     bool is_receive;
-    bool is_cancelling;             /* The cancel of its batch covers the job. */
-    bool has_explicit_limit;        /* Its queue had set 20 attempts. */
-    struct model_job *follows;      /* The holder of its key that it waits for, or NULL. */
-    bool is_restart;                /* That holder was already being cancelled. */
-    bool is_replaced;               /* A newer job with its key has cancelled it. */
-    bool is_dropped;                /* A relayed duplicate that has left only a tombstone. */
-    struct kth_id duplicate_of;     /* The holder, if it was cancelled or dropped as a duplicate. */
-    struct model_job *original;     /* The first original of a rerun, or NULL. */
-    struct model_job *newest_copy;  /* The newest rerun of a first original, or NULL. */
-    struct model_job *earlier_copy; /* The last rerun that had completed before that, or NULL. */
+    bool is_cancelling;          /* The cancel of its batch covers the job. */
+    bool has_explicit_limit;     /* Its queue had set 20 attempts. */
+    struct model_job *follows;   /* The holder of its key that it waits for, or NULL. */
+    bool is_restart;             /* That holder was already being cancelled. */
+    bool is_replaced;            /* A newer job with its key has cancelled it. */
+    bool is_dropped;             /* A relayed duplicate that has left only a tombstone. */
+    struct kth_id duplicate_of;  /* The holder, if it was cancelled or dropped as a duplicate. */
+    struct model_job *original;  /* The first original of a rerun, or NULL. */
+    struct model_job *copies[4]; /* Its linked reruns, newest first, and then NULL. */
     struct error_worker workers[KTH_ERRORS_MAX]; /* One for each error. */
 };
 

@@ -22,7 +22,7 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
         job->is_restart = job->follows != NULL && model_key_is_stopping(model, job->follows);
         if (job->follows == NULL) model_key_regain(model, job);
         job->is_replaced = false;
-        job->newest_copy = job->earlier_copy = NULL;
+        memset((void *)job->copies, 0, sizeof(job->copies));
         job->duplicate_of = (struct kth_id){{0}};
         if (!keep_attempts) job->view.attempts = 0;
         job->started = false;
@@ -62,10 +62,12 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
 
 const struct model_job *model_newest_rerun(const struct model_job *job)
 {
-    const struct model_job *copy = job->newest_copy;
-    if (copy != NULL && copy->view.state > KTH_JOB_COMPLETED) copy = job->earlier_copy;
-    if (copy == NULL) return job;
-    return !copy->gone && copy->view.state == KTH_JOB_COMPLETED ? copy : NULL;
+    for (unsigned i = 0; i < 4 && job->copies[i] != NULL; i++) {
+        const struct model_job *copy = job->copies[i];
+        if (copy->view.state > KTH_JOB_COMPLETED) continue;
+        return !copy->gone && copy->view.state == KTH_JOB_COMPLETED ? copy : NULL;
+    }
+    return job;
 }
 
 static void link_copy(struct model *model, const struct command_rerun *rerun)
@@ -77,10 +79,16 @@ static void link_copy(struct model *model, const struct command_rerun *rerun)
     struct model_job *first = of->original != NULL ? of->original : of;
     if (first->gone) return;
     copy->original = first;
-    if (first->newest_copy != NULL && first->newest_copy->view.state == KTH_JOB_COMPLETED) {
-        first->earlier_copy = first->newest_copy;
+    struct model_job *copies[4] = {copy};
+    for (unsigned i = 0, kept = 1; i < 4 && first->copies[i] != NULL; i++) {
+        struct model_job *earlier = first->copies[i];
+        if (earlier->view.state == KTH_JOB_COMPLETED) {
+            copies[kept] = earlier;
+            break;
+        }
+        if (earlier->view.state < KTH_JOB_COMPLETED && kept < 3) copies[kept++] = earlier;
     }
-    first->newest_copy = copy;
+    memcpy((void *)first->copies, (void *)copies, sizeof(copies));
 }
 
 void model_rerun(struct model *model, const struct command_rerun *rerun, struct buffer *results)

@@ -91,8 +91,10 @@ bool model_holds_timed_key(const struct model *model, const struct model_job *jo
 static bool is_linked_rerun(const struct model_job *job)
 {
     const struct model_job *first = job->original;
-    return first != NULL && !first->gone &&
-           (first->newest_copy == job || first->earlier_copy == job);
+    for (unsigned i = 0; i < 4 && first != NULL && !first->gone; i++) {
+        if (first->copies[i] == job) return true;
+    }
+    return false;
 }
 
 static bool is_needed_rerun(const struct model *model, const struct model_job *job)

@@ -2,11 +2,14 @@
 
 #include "raft_fsm/state/job/job_move.h"
 
+#define LINKS_MAX 4u
+
 /* The value of JOB_OPTION_RERUNS. */
 struct links {
-    struct kth_id newest;
-    struct kth_id earlier;
+    struct kth_id ids[LINKS_MAX]; /* The newest copy is first, and the unused ids are zero. */
 };
+
+_Static_assert(sizeof(struct links) == 64, "job_options.c checks this size");
 
 /* Copies the job's option @kind to @value_out, which must have its size. Returns false if it is absent. */
 static bool read_option(const struct job *job, enum job_option kind, void *value_out)
@@ -52,74 +55,93 @@ static uint32_t find_copy(const struct fsm *fsm, uint32_t original, const struct
     return is_copy ? slot : SLOT_NONE;
 }
 
-/* Replaces the links of the job in @slot, and releases the copies that it no longer names. */
-static void set_links(struct fsm *fsm, uint32_t slot, const struct links *old, struct links links)
+/* Returns the number of the job's links. */
+static uint32_t read_links(const struct fsm *fsm, uint32_t slot, struct links *links_out)
 {
-    size_t size = kth_id_is_zero(&links.newest) ? 0 : sizeof(links);
-    write_option(fsm, slot, JOB_OPTION_RERUNS, slice_of(&links, size));
-    retention_rerun_changed(fsm, &old->newest);
-    retention_rerun_changed(fsm, &old->earlier);
+    uint32_t count = 0;
+    if (!read_option(job_at(&fsm->jobs, slot), JOB_OPTION_RERUNS, links_out)) return 0;
+    while (count < LINKS_MAX && !kth_id_is_zero(&links_out->ids[count])) {
+        count++;
+    }
+    return count;
+}
+
+/* Replaces the links of the job in @slot, and releases the copies that it no longer names. */
+static void set_links(struct fsm *fsm, uint32_t slot, const struct links *links)
+{
+    struct links old;
+    uint32_t count = read_links(fsm, slot, &old);
+    size_t size = kth_id_is_zero(&links->ids[0]) ? 0 : sizeof(*links);
+    write_option(fsm, slot, JOB_OPTION_RERUNS, slice_of(links, size));
+    for (uint32_t i = 0; i < count; i++) {
+        retention_rerun_changed(fsm, &old.ids[i]);
+    }
 }
 
 void reruns_add(struct fsm *fsm, uint32_t copy, uint32_t of)
 {
     struct kth_id first;
-    struct links old = {.newest = {{0}}};
     if (read_original(job_at(&fsm->jobs, of), &first)) {
         of = find_original(fsm, job_at(&fsm->jobs, of));
         if (of == SLOT_NONE) return;
         write_option(fsm, copy, JOB_OPTION_ORIGINAL, slice_of(first.bytes, KTH_ID_BYTES));
     }
-    (void)read_option(job_at(&fsm->jobs, of), JOB_OPTION_RERUNS, &old);
-    uint32_t last = find_copy(fsm, of, &old.newest);
-    /* A copy that is linked but missing had completed. The new copy may have reused its id. */
-    bool has_completed =
-        last == SLOT_NONE || last == copy || job_at(&fsm->jobs, last)->state == KTH_JOB_COMPLETED;
-    set_links(
-        fsm, of, &old,
-        (struct links){job_at(&fsm->jobs, copy)->id, has_completed ? old.newest : old.earlier});
+    struct links old;
+    struct links links = {{job_at(&fsm->jobs, copy)->id}};
+    uint32_t kept = 1;
+    for (uint32_t i = 0, count = read_links(fsm, of, &old); i < count; i++) {
+        uint32_t slot = find_copy(fsm, of, &old.ids[i]);
+        /* A linked copy that is missing had completed. The new copy may have reused its id, so the
+         * original's id, which no copy has, takes its place. */
+        bool is_missing = slot == SLOT_NONE || slot == copy;
+        uint8_t state = is_missing ? KTH_JOB_COMPLETED : job_at(&fsm->jobs, slot)->state;
+        if (state == KTH_JOB_COMPLETED) {
+            links.ids[kept] = is_missing ? job_at(&fsm->jobs, of)->id : old.ids[i];
+            break;
+        }
+        if (state < KTH_JOB_COMPLETED && kept < LINKS_MAX - 1) links.ids[kept++] = old.ids[i];
+    }
+    set_links(fsm, of, &links);
 }
 
 void reruns_forget_copies(struct fsm *fsm, uint32_t slot)
 {
+    static const struct links none;
     struct links old;
-    if (!read_option(job_at(&fsm->jobs, slot), JOB_OPTION_RERUNS, &old)) return;
-    set_links(fsm, slot, &old, (struct links){.newest = {{0}}});
+    if (read_links(fsm, slot, &old) > 0) set_links(fsm, slot, &none);
 }
 
 void reruns_forget_if_failed(struct fsm *fsm, uint32_t slot)
 {
-    struct links old;
     const struct job *copy = job_at(&fsm->jobs, slot);
-    uint32_t original = copy->state == KTH_JOB_COMPLETED ? SLOT_NONE : find_original(fsm, copy);
-    if (original != SLOT_NONE &&
-        read_option(job_at(&fsm->jobs, original), JOB_OPTION_RERUNS, &old) &&
-        kth_id_equal(&old.newest, &copy->id)) {
-        set_links(fsm, original, &old, (struct links){.newest = old.earlier});
+    uint32_t original = copy->state == KTH_JOB_COMPLETED ? SLOT_NONE : reruns_original(fsm, copy);
+    if (original == SLOT_NONE) return;
+    struct links old;
+    struct links links = {0};
+    for (uint32_t i = 0, kept = 0, count = read_links(fsm, original, &old); i < count; i++) {
+        if (!kth_id_equal(&old.ids[i], &copy->id)) links.ids[kept++] = old.ids[i];
     }
+    set_links(fsm, original, &links);
 }
 
 uint32_t reruns_newest(const struct fsm *fsm, uint32_t slot)
 {
     struct links links;
-    if (!read_option(job_at(&fsm->jobs, slot), JOB_OPTION_RERUNS, &links)) return slot;
-    uint32_t copy = find_copy(fsm, slot, &links.newest);
-    if (copy != SLOT_NONE && job_at(&fsm->jobs, copy)->state > KTH_JOB_COMPLETED) {
-        if (kth_id_is_zero(&links.earlier)) return slot;
-        copy = find_copy(fsm, slot, &links.earlier);
+    for (uint32_t i = 0, count = read_links(fsm, slot, &links); i < count; i++) {
+        uint32_t copy = find_copy(fsm, slot, &links.ids[i]);
+        if (copy == SLOT_NONE || !job_is_finished(job_at(&fsm->jobs, copy))) return SLOT_NONE;
+        if (job_at(&fsm->jobs, copy)->state == KTH_JOB_COMPLETED) return copy;
     }
-    bool has_result = copy != SLOT_NONE && job_at(&fsm->jobs, copy)->state == KTH_JOB_COMPLETED;
-    return has_result ? copy : SLOT_NONE;
+    return slot;
 }
 
 uint32_t reruns_original(const struct fsm *fsm, const struct job *copy)
 {
     struct links links;
     uint32_t slot = find_original(fsm, copy);
-    if (slot == SLOT_NONE || !read_option(job_at(&fsm->jobs, slot), JOB_OPTION_RERUNS, &links)) {
-        return SLOT_NONE;
+    uint32_t count = slot == SLOT_NONE ? 0 : read_links(fsm, slot, &links);
+    for (uint32_t i = 0; i < count; i++) {
+        if (kth_id_equal(&links.ids[i], &copy->id)) return slot;
     }
-    bool is_linked =
-        kth_id_equal(&links.newest, &copy->id) || kth_id_equal(&links.earlier, &copy->id);
-    return is_linked ? slot : SLOT_NONE;
+    return SLOT_NONE;
 }
