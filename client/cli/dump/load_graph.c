@@ -20,17 +20,29 @@ struct edge {
     enum edge_kind kind;
 };
 
+/* A rerun, or the retry of an original, which supersedes the earlier reruns. */
+struct redo {
+    struct kth_id of; /* After load_graph_index(), the first original. */
+    struct kth_id id;
+    uint64_t at_ms;
+    uint64_t seq;
+};
+
+#define RERUN_DEPTH_MAX 1000u
+
 void load_graph_init(struct load_graph *graph)
 {
     *graph = (struct load_graph){.needs_completed = false};
     buffer_init(&graph->jobs, SIZE_MAX);
     buffer_init(&graph->edges, SIZE_MAX);
+    buffer_init(&graph->redos, SIZE_MAX);
 }
 
 void load_graph_release(struct load_graph *graph)
 {
     buffer_release(&graph->jobs);
     buffer_release(&graph->edges);
+    buffer_release(&graph->redos);
 }
 
 void load_graph_add_job(struct load_graph *graph, const struct kth_id *id, int state)
@@ -44,6 +56,17 @@ void load_graph_add_job(struct load_graph *graph, const struct kth_id *id, int s
 static void add_edge(struct load_graph *graph, struct edge edge)
 {
     buffer_put(&graph->edges, &edge, sizeof(edge));
+}
+
+static void add_redo(struct load_graph *graph, const struct kth_job *job)
+{
+    struct redo redo = {job->id, job->id, job->inserted_at_ms, job->seq};
+    bool is_redone = kth_job_rerun_of(job, &redo.of);
+    for (size_t i = job->history_count; i > 0 && !is_redone; i--) {
+        is_redone = job->history[i - 1].event == KTH_EVENT_RETRIED;
+        redo.at_ms = job->history[i - 1].at_ms;
+    }
+    if (is_redone) buffer_put(&graph->redos, &redo, sizeof(redo));
 }
 
 void load_graph_add_edges(struct load_graph *graph, const struct job_import *import)
@@ -61,6 +84,7 @@ void load_graph_add_edges(struct load_graph *graph, const struct job_import *imp
     if (kth_job_rerun_of(job, &other)) {
         add_edge(graph, (struct edge){job->id, other, 0, EDGE_ORIGINAL});
     }
+    add_redo(graph, job);
     if (!kth_id_is_zero(&import->batch)) {
         add_edge(graph,
                  (struct edge){batch_job_id(&import->batch), job->id, job->seq, EDGE_MEMBER});
@@ -79,23 +103,6 @@ static int by_origin(const void *a, const void *b)
     const struct edge *right = b;
     int order = by_id(a, b);
     return order != 0 ? order : (left->seq > right->seq) - (left->seq < right->seq);
-}
-
-bool load_graph_index(struct load_graph *graph)
-{
-    struct vertex *jobs = (struct vertex *)graph->jobs.data;
-    size_t count = graph->jobs.size / sizeof(*jobs);
-    size_t edges = graph->edges.size / sizeof(struct edge);
-    size_t kept = 0;
-    if (graph->jobs.failed || graph->edges.failed) return false;
-    if (edges > 0) qsort(graph->edges.data, edges, sizeof(struct edge), by_origin);
-    if (count > 0) qsort(jobs, count, sizeof(*jobs), by_id);
-    for (size_t i = 0; i < count; i++) {
-        if (kept == 0 || by_id(&jobs[kept - 1], &jobs[i]) != 0) jobs[kept++] = jobs[i];
-        jobs[kept - 1].flags |= jobs[i].flags;
-    }
-    graph->jobs.size = kept * sizeof(*jobs);
-    return true;
 }
 
 static struct vertex *job_find(const struct load_graph *graph, const struct kth_id *id)
@@ -120,6 +127,75 @@ static const struct edge *edge_next(const struct load_graph *graph, const struct
     return edge;
 }
 
+/* Moves *@id to the job that it is a rerun of. Returns false if there is none. */
+static bool step_to_original(const struct load_graph *graph, struct kth_id *id)
+{
+    for (const struct edge *edge = NULL; (edge = edge_next(graph, id, edge)) != NULL;) {
+        if (edge->kind != EDGE_ORIGINAL) continue;
+        *id = edge->to;
+        return true;
+    }
+    return false;
+}
+
+static int by_original_newest_first(const void *a, const void *b)
+{
+    const struct redo *left = a;
+    const struct redo *right = b;
+    int order = by_id(a, b);
+    if (order == 0) order = (left->at_ms < right->at_ms) - (left->at_ms > right->at_ms);
+    return order != 0 ? order : (left->seq < right->seq) - (left->seq > right->seq);
+}
+
+/* Keeps only the newest redo of each first original, apart from the reruns that have failed. */
+static void index_redos(struct load_graph *graph)
+{
+    struct redo *redos = (struct redo *)(void *)graph->redos.data;
+    size_t count = graph->redos.size / sizeof(*redos);
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint32_t depth = 0;
+        while (depth < RERUN_DEPTH_MAX && step_to_original(graph, &redos[i].of)) {
+            depth++;
+        }
+    }
+    if (count > 0) qsort(redos, count, sizeof(*redos), by_original_newest_first);
+    for (size_t i = 0; i < count; i++) {
+        const struct redo *redo = &redos[i];
+        bool counts = kth_id_equal(&redo->id, &redo->of) ||
+                      load_graph_has(graph, &redo->id, GRAPH_COMPLETED) ||
+                      load_graph_has(graph, &redo->id, GRAPH_UNFINISHED);
+        if (counts && (kept == 0 || by_id(&redos[kept - 1], redo) != 0)) redos[kept++] = *redo;
+    }
+    graph->redos.size = kept * sizeof(*redos);
+}
+
+bool load_graph_index(struct load_graph *graph)
+{
+    struct vertex *jobs = (struct vertex *)graph->jobs.data;
+    size_t count = graph->jobs.size / sizeof(*jobs);
+    size_t edges = graph->edges.size / sizeof(struct edge);
+    size_t kept = 0;
+    if (graph->jobs.failed || graph->edges.failed || graph->redos.failed) return false;
+    if (edges > 0) qsort(graph->edges.data, edges, sizeof(struct edge), by_origin);
+    if (count > 0) qsort(jobs, count, sizeof(*jobs), by_id);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || by_id(&jobs[kept - 1], &jobs[i]) != 0) jobs[kept++] = jobs[i];
+        jobs[kept - 1].flags |= jobs[i].flags;
+    }
+    graph->jobs.size = kept * sizeof(*jobs);
+    index_redos(graph);
+    return true;
+}
+
+const struct kth_id *load_graph_newest(const struct load_graph *graph, const struct kth_id *id)
+{
+    size_t count = graph->redos.size / sizeof(struct redo);
+    const struct redo *redo =
+        count == 0 ? NULL : bsearch(id, graph->redos.data, count, sizeof(*redo), by_id);
+    return redo == NULL ? id : &redo->id;
+}
+
 bool load_graph_has(const struct load_graph *graph, const struct kth_id *id, enum graph_flag flag)
 {
     const struct vertex *job = job_find(graph, id);
@@ -137,7 +213,9 @@ static void visit(struct load_graph *graph, const struct kth_id *id, bool with_r
                   struct buffer *stack)
 {
     for (const struct edge *edge = NULL; (edge = edge_next(graph, id, edge)) != NULL;) {
-        struct vertex *job = job_find(graph, &edge->to);
+        bool is_read = edge->kind == EDGE_RESULT || edge->kind == EDGE_MEMBER;
+        struct vertex *job =
+            job_find(graph, is_read ? load_graph_newest(graph, &edge->to) : &edge->to);
         if (job == NULL || (job->flags & GRAPH_UNFINISHED) != 0) continue;
         bool is_completed = (job->flags & GRAPH_COMPLETED) != 0;
         bool is_original = edge->kind == EDGE_ORIGINAL;

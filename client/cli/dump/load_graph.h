@@ -21,6 +21,7 @@ enum graph_flag {
 struct load_graph {
     struct buffer jobs;
     struct buffer edges;
+    struct buffer redos;
     /* Set by load_graph_select(). */
     bool needs_completed;
     bool needs_failed;
@@ -34,6 +35,9 @@ void load_graph_add_edges(struct load_graph *graph, const struct job_import *imp
 
 /* Prepares the graph for the functions below. Returns false if memory ran out while adding. */
 bool load_graph_index(struct load_graph *graph);
+
+/* Returns the id of the rerun whose result replaces that of job @id, or else @id. */
+const struct kth_id *load_graph_newest(const struct load_graph *graph, const struct kth_id *id);
 
 bool load_graph_has(const struct load_graph *graph, const struct kth_id *id, enum graph_flag flag);
 void load_graph_set(struct load_graph *graph, const struct kth_id *id, enum graph_flag flag);

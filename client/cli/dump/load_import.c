@@ -123,6 +123,43 @@ static bool link_members(struct load *load, struct kth_job *job, struct buffer *
     return true;
 }
 
+static bool is_dependency(const struct job_after *after, const struct kth_id *id)
+{
+    for (uint32_t i = 0; i < after->count; i++) {
+        const struct kth_id dependency = job_after_at(after, i);
+        if (kth_id_equal(&dependency, id)) return true;
+    }
+    return false;
+}
+
+/* Replaces the upstream jobs that @export does not wait for with their newest reruns, because an
+ * import does not link a job to its reruns. An id that no job has takes the place of an unfinished
+ * rerun. Puts the new options in @options. Returns false if memory runs out. */
+static bool link_reruns(struct load *load, struct job_export *export, struct buffer *options)
+{
+    struct slice before = slice_of(export->job.options.data, export->job.options.size);
+    struct slice stored;
+    struct job_after after;
+    uint8_t value[1 + (KTH_AFTER_MAX * KTH_ID_BYTES)];
+    if (export->job.state == KTH_JOB_COMPLETED || !job_after_find(before, &after)) return true;
+    (void)job_option_find(before, JOB_OPTION_AFTER, &stored);
+    memcpy(value, stored.data, stored.size);
+    for (size_t i = 0; i < after.count; i++) {
+        const struct kth_id id = job_after_at(&after, (uint32_t)i);
+        struct kth_id newest = *load_graph_newest(&load->graph, &id);
+        if ((export->waits_for >> i & 1) != 0 || is_dependency(&after, &newest)) continue;
+        if (!load_graph_has(&load->graph, &newest, GRAPH_COMPLETED)) {
+            load->lines[load->count].lacks_results = "the rerun of an upstream job is unfinished";
+            newest = batch_job_id(&newest);
+        }
+        memcpy(value + 1 + (i * KTH_ID_BYTES), newest.bytes, KTH_ID_BYTES);
+    }
+    job_options_replace(options, before, JOB_OPTION_AFTER, slice_of(value, stored.size));
+    if (options->failed) return false;
+    export->job.options = (struct kth_bytes){.data = options->data, .size = options->size};
+    return true;
+}
+
 enum kth_status load_import_add(struct load *load)
 {
     struct job_import job;
@@ -131,12 +168,18 @@ enum kth_status load_import_add(struct load *load)
     if (job_import_read(load->lines[load->count].job.line.object, JOB_FORMAT_DUMP, &job, &error)) {
         if (load->count == 0) command_open(load);
         struct buffer options;
+        struct buffer relinked;
         buffer_init(&options, KTH_OPTIONS_MAX);
+        buffer_init(&relinked, KTH_OPTIONS_MAX);
+        if (!link_members(load, &job.export.job, &options) ||
+            !link_reruns(load, &job.export, &relinked)) {
+            status = load_out_of_memory();
+        }
         assume_dependencies(load, &job.export);
-        if (!link_members(load, &job.export.job, &options)) status = load_out_of_memory();
         /* The cluster does not apply the rules of a merge to a job without a source. */
         import_add(&call.command, load->pass == LOAD_FORGOTTEN ? 0 : job.source, &job.export);
         buffer_release(&options);
+        buffer_release(&relinked);
         ids[load->count] = job.export.job.id;
     } else {
         status = load_invalid_line(load, error.text);

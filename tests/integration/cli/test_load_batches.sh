@@ -43,3 +43,32 @@ start_node third
 loads "$scratch/dump" --without-batches || fail "the flag does not help: $(cat "$scratch/out")"
 expect_text "$scratch/out" '3 jobs were loaded without their batch'
 passed '--without-batches loads the members as plain jobs'
+
+# Prints the id of the job that the command has created.
+id_of() { "$kathikon" --json "$@" 2>/dev/null | jq -er .id; }
+complete_pages() { unless_hung "$kathikon" work --queue pages --max-jobs "$1" --exec true >/dev/null 2>&1 || fail "cannot work"; }
+reads() { "$kathikon" --json before "$1" 2>/dev/null | jq -r .id | xargs; }
+
+start_node repaired
+batch=$(open_batch --then merge) || fail 'cannot open a batch'
+redone=$(id_of enqueue page --queue pages --batch "$batch")
+kept=$(id_of enqueue page --queue pages --batch "$batch")
+other=$(id_of enqueue page --queue pages)
+quietly "$kathikon" batch close "$batch"
+complete_pages 3
+dependent=$(id_of enqueue merge --after "$redone")
+early=$(id_of enqueue merge --after "$other")
+copy=$("$kathikon" rerun "$redone")
+complete_pages 1
+copy=$("$kathikon" rerun "$copy")
+complete_pages 1
+quietly "$kathikon" cancel "$("$kathikon" rerun "$kept")"
+quietly "$kathikon" rerun "$other"
+callback=$("$kathikon" --json cluster dump 2>/dev/null | tee "$scratch/dump" | jq -r 'select(.batch_members) | .id')
+start_node moved
+loads "$scratch/dump" || fail "cannot load the reruns: $(cat "$scratch/out")"
+[ "$(reads "$callback")" = "$copy $kept" ] || fail "the callback job reads $(reads "$callback")"
+[ "$(reads "$dependent")" = "$copy" ] || fail "the dependent reads $(reads "$dependent")"
+expect_text "$scratch/out" "job $early cannot read all of its upstream results"
+"$kathikon" before "$early" >/dev/null 2>&1 && fail 'the old result stands in for an unfinished rerun'
+passed 'a loaded job reads the newest rerun, unless that has failed'
