@@ -281,7 +281,7 @@ class RecordedTest(unittest.TestCase):
 
         with recorded() as jobs, kathikon.Client().batch(report.job("outer"), need=2) as outer:
             first = outer.enqueue(double.job(1))
-            with outer.batch(report.job("inner")) as inner:
+            with outer.batch(report.job("inner"), when="ended") as inner:
                 inner.enqueue_many(double.job(n) for n in (2, 3))
             with outer.batch(report.job("never"), when="failed"):
                 report.options(after=[first]).enqueue("after")
