@@ -77,6 +77,16 @@ class DocumentTest(ApiTest):
                 words = self.refused(send(operation.method, path, {**dict.fromkeys(sorted(keys)), "odd": 1}), 400, "invalid")
                 self.compare_keys(words, keys, {"id", "of"} if path.startswith("/v1/jobs/5") else set())
 
+    def test_a_body_that_is_not_an_object_is_rejected(self):
+        for operation in document.operations:
+            schema = operation.bodies.get("application/json", {}).get("schema", {})
+            if not schema_keys(schema) or operation.spec["operationId"] == "pauseQueue":
+                continue
+            path = re.sub(r"\{\w+\}", "5" * 32 if "/nodes/" not in operation.path else "5", operation.path)
+            for body in [1], 7, True:
+                with self.subTest(operation.spec["operationId"], body=body):
+                    self.assertEqual(send(operation.method, path, body).status, 400)
+
     def test_it_has_each_key_that_a_run_may_look_for(self):
         keys = schema_keys(document.root["components"]["schemas"]["Where"])
         body = {"where": {**dict.fromkeys(sorted(keys)), "odd": 1}}
