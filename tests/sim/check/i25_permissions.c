@@ -227,7 +227,9 @@ static bool is_allowed(struct sim *sim, const struct span *span, const struct co
     case COMMAND_COMPLETE: return may_jobs(sim, span, command->complete);
     case COMMAND_FAIL: return may_job(sim, span, CLAIM, &command->fail.id);
     case COMMAND_SNOOZE: return may_job(sim, span, CLAIM, &command->snooze.id);
-    case COMMAND_RELEASE: return may_job(sim, span, CLAIM, &command->release.id);
+    case COMMAND_RELEASE:
+        return may(span, MANAGE, slice_text("*")) ||
+               may_job(sim, span, CLAIM, &command->release.id);
     case COMMAND_EXTEND: return may_job(sim, span, CLAIM, &command->extend.id);
     case COMMAND_PROGRESS: return may_job(sim, span, CLAIM, &command->progress.id);
     case COMMAND_CHECKPOINT: return may_job(sim, span, CLAIM, &command->checkpoint.id);

@@ -44,7 +44,7 @@ DELETE /v1/jobs/{JOB}                         -xxx.xxx?x..-x
 POST   /v1/jobs/{JOB}/complete                -xx.xxx?xxx.-x  {{"token": "99999"}}
 POST   /v1/jobs/{JOB}/fail                    -xx.xxx?xxx.-x  {{"token": "99999", "reason": "no"}}
 POST   /v1/jobs/{JOB}/snooze                  -xx.xxx?xxx.-x  {{"token": "99999", "delay_ms": 1}}
-POST   /v1/jobs/{JOB}/release                 -xx.xxx?xxx.-x  {{"token": "99999"}}
+POST   /v1/jobs/{JOB}/release                 -xx.xxx?xx..-x  {{"token": "99999"}}
 POST   /v1/jobs/{JOB}/extend                  -xx.xxx?xxx.-x  {{"token": "99999"}}
 POST   /v1/jobs/{JOB}/progress                -xx.xxx?xxx.-x  {{"token": "99999", "percent": 1}}
 PUT    /v1/jobs/{JOB}/checkpoint              -xx.xxx?xxx.-x  {{"token": "99999", "number": 1}}
@@ -55,7 +55,7 @@ POST   /v1/jobs/{JOB}/rerun                   -xxx.xxx?x..-.
 POST   /v1/jobs/complete                      -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
 POST   /v1/jobs/fail                          -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999", "reason": "no"}}]}}
 POST   /v1/jobs/snooze                        -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999", "delay_ms": 1}}]}}
-POST   /v1/jobs/release                       -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
+POST   /v1/jobs/release                       -xx.xxx?xx..-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
 POST   /v1/jobs/extend                        -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999"}}]}}
 POST   /v1/jobs/progress                      -xx.xxx?xxx.-x  {{"jobs": [{{"id": "{JOB}", "token": "99999", "percent": 1}}]}}
 POST   /v1/jobs/cancel                        -xxx.xxx?x..-.  {{"jobs": [{{"id": "{JOB}", "request": true}}]}}
