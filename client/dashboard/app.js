@@ -152,6 +152,7 @@ async function look(signal) {
     if (!looked_ms) await load_identity(signal);
     const sees_all = may("monitor", "*");
     if (sees_all) site.cluster = await get(["cluster"], null, signal);
+    else await get(["whoami"], null, signal); // Every turn needs a request, to notice a hung node.
     if (page === now_page || now() - looked_ms >= SLOW_MS) {
       const [rows, history, metrics] = await Promise.all([load_queues(signal), get(["history"], null, signal), sees_all ? get_text("metrics?brief=true", signal) : ""]);
       const [queues_seen, unknown] = await Promise.all([add_notes(rows, signal).then((noted) => add_causes(noted, signal)),

@@ -101,17 +101,22 @@ const is_callback_due = (one) => Boolean(one.job && one.ended_at_ms) && (one.whe
 // From feature level 10, the cluster stores the callback job of a failed batch as cancelled.
 const is_callback_withheld = (one) => Boolean(one.job) && one.state === "failed" && one.when === "succeeded" && one.need !== CANCELLED;
 
+// Explains why the page cannot show the callback job.
+function absence_text(one) {
+  const condition = {ended: "finishes", succeeded: "succeeds", failed: "fails"}[one.when];
+  if (is_callback_due(one)) return "was enqueued, but the job has been deleted or you cannot inspect its queue.";
+  if (is_callback_withheld(one)) return "was withheld, because the batch failed. The job is not stored, or you cannot inspect its queue.";
+  if (one.need === CANCELLED) return "will not run, because the batch was cancelled.";
+  return one.ended_at_ms ? `was not enqueued, because it runs only if the batch ${condition}.` : `will be enqueued when the batch ${condition}.`;
+}
+
 function callback_section(one) {
   const job = one.callback;
-  const condition = {ended: "finishes", succeeded: "succeeds", failed: "fails"}[one.when];
   if (job) {
     return section("Callback job", table({label: "Callback job", columns: MEMBER_COLUMNS, rows: [job]}), is_callback_withheld(one) &&
       job.state === "cancelled" && note("The job was cancelled, because the batch failed. Retry it on its page after the members have completed."));
   }
-  return section("Callback job", el("p", el("b", one.job.worker), " ", quiet(
-    is_callback_due(one) ? "was enqueued, but the job has been deleted or you cannot inspect its queue." :
-      one.need === CANCELLED ? "will not run, because the batch was cancelled." :
-        one.ended_at_ms ? `was not enqueued, because it runs only if the batch ${condition}.` : `will be enqueued when the batch ${condition}.`)));
+  return section("Callback job", el("p", el("b", one.job.worker), " ", quiet(absence_text(one))));
 }
 
 async function load_callback(one, signal) {
@@ -133,7 +138,8 @@ const remove = (batch) => drop("Delete this batch?", "Delete", "Only the batch r
   () => return_to("batches"));
 
 const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: job_state}, {}, batch.ended_at_ms &&
-  "This batch has already finished. Retrying its jobs does not change its outcome or enqueue its callback job again.");
+  "This batch has already finished. Retrying its jobs does not change its outcome" +
+  (is_callback_withheld(batch) && batch.callback?.state === "cancelled" ? ", so retry its callback job after they have completed." : " or enqueue its callback job again."));
 
 function buttons(one) {
   const on = one.job && one.job.queue;

@@ -9,7 +9,7 @@ const SHOWN = 10;
 /** @param {string} id @param {AbortSignal} [signal] @returns {Promise<Dependents>} */
 export const load_dependents = async (id, signal) => await get_known(["jobs", id, "dependents"], signal) ?? {jobs: [], whole: true};
 
-/** Returns the other jobs that cancelling these jobs cancels too. @param {{id: string}[]} jobs @returns {Promise<Dependents>} */
+/** Returns the other jobs that are cancelled if these jobs are cancelled or deleted. @param {{id: string}[]} jobs @returns {Promise<Dependents>} */
 export async function load_casualties(jobs) {
   const lists = await Promise.all(jobs.map(({id}) => load_dependents(id)));
   const found = new Map(lists.flatMap((list) => list.jobs).filter((job) => job.cancelled_too).map((job) => [job.id, job]));
@@ -29,10 +29,10 @@ const list = (jobs, name) => el("ul.plain",
 export const casualties_warning = (casualties) => casualties.jobs.length > 0 &&
   [el("p", `This also cancels ${dependents_text(casualties)}:`), list(casualties.jobs, (job) => job.task)];
 
-/** Returns the section of a job's page that lists its direct dependents. @param {Dependents} dependents */
-export function dependents_section({jobs, whole}) {
+/** Returns the section of a job's page that lists its direct dependents. @param {Dependents} dependents @param {boolean} has_ended */
+export function dependents_section({jobs, whole}, has_ended) {
   const direct = jobs.filter((job) => job.direct);
   const casualties = {jobs: jobs.filter((job) => job.cancelled_too), whole};
   return direct.length > 0 && section("Dependents", list(direct, (job) => to(job.task, ["jobs", job.id], null, "lead")),
-    casualties.jobs.length > 0 && note(`If this job is cancelled or discarded, the cluster cancels ${dependents_text(casualties)}.`));
+    casualties.jobs.length > 0 && note(`If this job is ${has_ended ? "deleted" : "cancelled or discarded"}, the cluster cancels ${dependents_text(casualties)}.`));
 }

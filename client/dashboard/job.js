@@ -184,7 +184,7 @@ async function cancel(job) {
 
 // A dependent that waits for the retry of a job is cancelled if that job is deleted.
 const remove = (job) => drop("Delete this job?", "Delete", () => [el("p", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS),
-  casualties_warning({...job.dependents, jobs: job.dependents.jobs.filter((one) => one.direct)})], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
+  casualties_warning(job.dependents)], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
 
 function buttons(job) {
   const put = (text, onclick, kind) => button(text, onclick, {on: job.queue, class: kind});
@@ -265,7 +265,7 @@ export default {
         note(`${count(job.progress.percent)}% `, job.progress.note)),
       buttons(job),
       errors(job),
-      upstream(job), dependents_section(job.dependents),
+      upstream(job), dependents_section(job.dependents, ENDED.includes(job.state)),
       about(job),
       args_section(job), result_section(job), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
       history(job), shell(job),

@@ -230,7 +230,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         note(words_of(filters)),
         sample(first),
         warning && el("p", warning),
-        verb === "delete" && note(FREES_KEYS),
+        verb === "delete" && note(FREES_KEYS, filters[0].state !== "completed" && " Any jobs that wait for a retry of these jobs are cancelled."),
         verb === "cancel" && el("p", CANCELS_DEPENDENTS, " This number does not include them."),
         verb === "change" && note("Jobs still wait for their dependencies, and for a paused queue."),
         note(`Jobs that enter this state after ${only_counted ? "this count" : "you confirm"} are not affected.`),

@@ -1,5 +1,5 @@
 // The Workers page, which lists the worker processes with their queues and jobs, and lets an operator shut them down.
-import {ask, bar, button, count, el, get, get_all, lead_in, many, may, next_page, note, now, quiet, send, site, span, table, tag,
+import {ask, bar, button, count, el, get, get_all, lead_in, many, next_page, note, now, quiet, send, site, span, table, tag,
   to, under, UNKNOWN} from "./kit.js";
 import {is_pooled, load_claims, merge_pooled, worker_name} from "./serving.js";
 
@@ -45,6 +45,7 @@ async function release_held({id: session}) {
   while (held.length > 0) {
     const {jobs: rows} = await send("POST", ["jobs", "release"], {jobs: held.splice(0, PAGE_ROWS)});
     if (rows.some((row) => row.status >= 500)) throw new Error(UNKNOWN);
+    if (rows.some((row) => row.status === 403)) return end_sessions([{id: session}]); // A leader of release 0.10.0 requires `claim`.
     released += rows.filter((row) => !row.type).length;
   }
   return {released};
@@ -57,7 +58,7 @@ function jobs(row) {
 }
 
 function release(session) {
-  const stays = session.wish && !session.members && may("claim", "*");
+  const stays = session.wish && !session.members;
   ask({
     title: `Release the jobs of ${worker_name(session)}?`, button: "Release jobs", is_danger: true,
     body: (session.members ? "This affects all SQS consumers and all workers without a session. " : "") +

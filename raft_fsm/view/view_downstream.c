@@ -12,7 +12,8 @@ struct dependent {
 /* A breadth-first search of the dependency graph. */
 struct search {
     const struct fsm *fsm;
-    uint32_t edges; /* The number of visited edges. */
+    bool has_failed; /* The queried job has finished, so its dependents wait for its retry. */
+    uint32_t edges;  /* The number of visited edges. */
     bool is_partial;
     uint32_t count;
     struct dependent found[DOWNSTREAM_EDGES_MAX];
@@ -22,7 +23,8 @@ static void add(struct search *search, uint32_t slot, bool is_direct)
 {
     struct job_after after;
     const struct slice options = job_payload(job_at(&search->fsm->jobs, slot)).options;
-    bool is_cancelled = job_after_find(options, &after) && after.failed == JOB_AFTER_CANCEL;
+    bool is_cancelled = (is_direct && search->has_failed) ||
+                        (job_after_find(options, &after) && after.failed == JOB_AFTER_CANCEL);
     if (!is_direct && !is_cancelled) return;
     for (uint32_t i = 0; i < search->count; i++) {
         if (search->found[i].slot == slot) return;
@@ -67,6 +69,7 @@ void view_downstream(const struct fsm *fsm, const struct query_downstream *query
         result_encode_status(out, QUERY_DOWNSTREAM, KTH_ERR_NOT_FOUND, "no job has that id");
         return;
     }
+    search.has_failed = job_is_finished(job_at(&fsm->jobs, slot));
     add_dependents(&search, slot, true);
     size_t begin = result_begin(out, QUERY_DOWNSTREAM);
     size_t count_at = out->size;

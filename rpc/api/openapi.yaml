@@ -647,7 +647,7 @@ paths:
                         queue: {type: string}
                         task: {type: string}
                         direct: {type: boolean}
-                        cancelled_too: {type: boolean, description: Whether this job is cancelled if the job in the path is cancelled or discarded}
+                        cancelled_too: {type: boolean, description: 'Whether this job is cancelled if the job in the path fails, or is deleted after its failure'}
                   whole: {type: boolean, description: 'False if the search has stopped after 1,000 dependencies'}
               example: {jobs: [], whole: true}
         default: {$ref: '#/components/responses/Problem'}

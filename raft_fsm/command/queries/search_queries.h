@@ -114,7 +114,7 @@ struct downstream_row {
     struct slice queue;
     struct slice task; /* The job's label, or else its `worker`. */
     bool is_direct;
-    bool is_cancelled; /* The job is cancelled if the queried job is cancelled or discarded. */
+    bool is_cancelled; /* If the queried job fails, or is deleted after its failure. */
 };
 #define FIELDS_downstream_row(F) \
     F(id, id), F(slice16, queue), F(slice16, task), F(flag, is_direct), F(flag, is_cancelled)

@@ -204,6 +204,22 @@ class FormsTest(own_cluster.OwnClusterTest):
         self.until_message("The job and 3 dependent jobs were cancelled.")
         self.assertEqual(self.counts(), {"cancelled": 4, "available": 1})
 
+    def test_a_delete_names_the_jobs_that_wait_for_a_retry(self):
+        root = self.enqueue()
+        self.enqueue(worker="publish", after=[self.enqueue(worker="resize", after=[root], if_failed="wait")])
+        self.show("jobs/" + root)
+        self.button("Cancel").click()
+        self.until_text("If this job is deleted, the cluster cancels 2 dependent jobs.")
+        self.button("Delete…").click()
+        self.until_dialog("also cancels 2 dependent jobs")
+        self.button("Back").click()
+        self.show("jobs?state=cancelled&queue=" + self.queue)
+        self.find("thead input").click()
+        self.button("Delete 1 selected").click()
+        self.until_dialog("also cancels 2 dependent jobs")
+        self.save()
+        self.until(lambda: self.counts() == {"cancelled": 2})
+
     def test_dead_letters_are_one_click_from_the_overview_and_can_be_redriven(self):
         dead = self.queue + "-dead"
         self.api("PATCH", "queues/" + self.queue, {"dead_letter_queue": dead, "dead_letter_after": 1})

@@ -7,6 +7,15 @@ import own_cluster
 # Fires the timeout of a read after one second, and records its real delay.
 HURRY = """const real = setTimeout;
     window.setTimeout = (task, ms) => (String(task).includes("abort") ? real(task, 1000, window.timeout_ms = ms) : real(task, ms));"""
+# Records for each turn of a poll at the usual pace whether the page has sent a request.
+WATCH_TURNS = """const [real_fetch, real_timeout] = [fetch, setTimeout];
+    let has_asked = true;
+    window.turns = [];
+    window.fetch = (url, options) => (has_asked = true) && real_fetch(url, options);
+    window.setTimeout = (task, ms) => {
+      if (ms === 2000) [turns[turns.length], has_asked] = [has_asked, false];
+      return real_timeout(task, ms);
+    };"""
 
 
 @contextlib.contextmanager
@@ -60,6 +69,19 @@ class OutagesTest(own_cluster.OwnClusterTest):
             self.open(node.url, "users")
             self.assertIn("Sign out ada", self.page())
             self.js("localStorage.clear()")
+
+
+class PrefixOutageTest(own_cluster.OwnClusterTest):
+    rights = ["manage:team.*"]
+
+    def test_a_page_that_seldom_refreshes_notices_a_hung_node(self):
+        self.show("schedules")
+        self.js(WATCH_TURNS)
+        self.until(lambda: self.js("return turns.length >= 3"))
+        self.assertNotIn(False, self.js("return turns"))
+        self.js(HURRY)
+        with hanging(self.nodes[0]):
+            self.until_text("This node has not responded since")
 
 
 class DownTest(own_cluster.OwnClusterTest):

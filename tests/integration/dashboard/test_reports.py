@@ -12,12 +12,16 @@ HOLD_SECOND_STEP = """const real = fetch;
       window.is_held = true;
       return new Promise(() => {});
     };"""
+# Imitates a leader of release 0.10.0, which does not know the filter for every error, and keeps the page's last change recent.
+OLD_LEADER = """const [real, at_ms] = [fetch, Date.now()];
+    Date.now = () => at_ms;
+    window.fetch = (url, options) => real(url.includes("stale=true") ? url : url.replace("error=0", "error=9"), options);"""
 
 
 class ReportsTest(own_cluster.OwnClusterTest):
-    def start_worker(self, pid):
+    def start_worker(self, pid, **more):
         session = uuid.uuid4().hex
-        self.api("PUT", "sessions/" + session, {"name": "mailer", "host": "web3", "pid": pid, "ttl_ms": HOUR_MS})
+        self.api("PUT", "sessions/" + session, {"name": "mailer", "host": "web3", "pid": pid, "ttl_ms": HOUR_MS, **more})
         return session
 
     def test_each_message_has_a_row_that_adds_up_its_tasks(self):
@@ -79,6 +83,7 @@ class ReportsTest(own_cluster.OwnClusterTest):
         job = self.enqueue(lease_ms=HOUR_MS)
         self.api("POST", "jobs/claim", {"queues": [self.queue], "session": busy, "number": 1})
         self.api("POST", f"sessions/{busy}/quiet")
+        self.log_in(self.url, self.add_user("operator", ["manage:*"]))
         for page in "jobs/" + job, "workers":
             self.show(page)
             self.until_text("mailer (web3) pid 4711")
@@ -90,6 +95,22 @@ class ReportsTest(own_cluster.OwnClusterTest):
         self.until(lambda: "Release jobs" not in self.text())
         self.assertRegex(self.text(), r"(?s)pid 4711\s+quiet.*pid 4712")
         self.assertEqual(self.counts(), {"available": 1})
+
+    def test_a_queue_has_a_tag_until_a_worker_has_the_task_of_its_job(self):
+        def claim(tasks):
+            session = self.start_worker(4713, tasks=tasks)
+            self.addCleanup(self.api, "DELETE", "sessions/" + session)
+            return self.api("POST", "jobs/claim", {"queues": [self.queue], "session": session, "number": 1})["jobs"]
+
+        job = self.enqueue(worker="invoice")
+        self.assertEqual(claim(["mail"]), [])
+        for page, words in ("queues", self.queue + " unknown task"), ("jobs/" + job, "task 'invoice'"), ("", f"Queue {self.queue} has jobs that cannot run"):
+            self.show(page)
+            self.until_text(words)
+        self.show("queues")
+        self.enqueue(worker="invoice")
+        self.assertEqual(len(claim(["invoice"])), 1)
+        self.until(lambda: "unknown task" not in self.text())
 
     def test_a_throttle_and_the_reason_for_a_snooze_are_shown(self):
         [job] = self.finish(1, "snooze", delay_ms=HOUR_MS, throttle="queue", reason="HTTP 429")
@@ -123,6 +144,35 @@ class ReportsTest(own_cluster.OwnClusterTest):
         self.button("Retry 2 jobs").click()
         self.until_message("2 jobs were retried.")
         self.until(lambda: "Retry discarded jobs" not in self.text())
+
+    def test_a_failed_batch_leads_to_its_withheld_callback_job(self):
+        batch = self.api("POST", "batches", {"job": {"worker": "publish", "queue": self.queue}})["id"]
+        self.finish(1, "fail", {"batch": batch}, permanent=True)
+        self.api("POST", f"batches/{batch}/close")
+        self.show("batches/" + batch)
+        self.button("Retry discarded jobs").click()
+        self.until_dialog("retry its callback job after they have completed")
+        self.button("Back").click()
+        self.button("publish").click()
+        self.button("Delete…").click()
+        self.save()
+        self.show("batches/" + batch)
+        self.until_text("publish was withheld, because the batch failed.")
+
+
+class OldLeaderTest(own_cluster.OwnClusterTest):
+    options = {"environment": {"KATHIKON_HOLD_LEVEL": 9}}
+
+    def test_the_other_errors_remain_after_a_change(self):
+        self.finish(2, "fail", reason="Error: no route", permanent=True)
+        self.finish(1, "fail", reason="Error: bad address", permanent=True)
+        self.show("errors")
+        self.js(OLD_LEADER)
+        for jobs, rest in ("2 jobs", ["Error: bad address"]), ("1 job", []):
+            self.button("Delete…").click()
+            self.button("Delete " + jobs).click()
+            self.until(lambda rest=rest: len(self.rows()) <= len(rest))
+            self.assertEqual([row.split("\n")[0] for row in self.rows()], rest)
 
 
 class LevelTest(own_cluster.OwnClusterTest):
