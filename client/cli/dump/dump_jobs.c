@@ -16,6 +16,7 @@
 #include "client/lib/calls/job_details.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/cluster_pin.h"
+#include "raft_fsm/base/features.h"
 #include "raft_fsm/command/job_options.h"
 
 #define PAGE    1000u
@@ -97,6 +98,7 @@ static enum kth_status job_put(void *context, const struct job_export *fetched)
     struct job_export export = *fetched;
     const struct kth_job *job = &export.job;
     struct kth_id batch;
+    struct kth_id original;
     dump->has_exports = export.version == JOB_EXPORT_VERSION;
     enum kth_status status = dump->has_exports ? KTH_OK : narrow_dependencies(dump, &export);
     if (status != KTH_OK) return status;
@@ -104,6 +106,9 @@ static enum kth_status job_put(void *context, const struct job_export *fetched)
     job_dump_add_line(output_writer(), &export, &dump->source);
     uint64_t members = dump_callbacks_members(&dump->callbacks, &job->id);
     if (members > 0) json_add_u64(output_writer(), "batch_members", members);
+    if (dump->reads_reruns && kth_job_rerun_of(job, &original)) {
+        json_add_bool(output_writer(), "replaces_original", true);
+    }
     bool is_member = job_batch_find(slice_of(job->options.data, job->options.size), &batch);
     if (is_member) dump_callbacks_add_pending(&dump->callbacks, &batch, output_writer());
     status = dump_end_line(dump, job);
@@ -396,6 +401,7 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     if (status != KTH_OK) return status;
     dump->source =
         (struct dump_source){.cluster_id = pin_get(cli->client), .wall_ms = stats.wall_ms};
+    dump->reads_reruns = stats.level >= FEATURE_READ_RERUNS;
     if (cli_given(cli, "stale")) dump->applied_index = stats.applied_index;
     return KTH_OK;
 }

@@ -15,6 +15,7 @@ struct dump_jobs {
     struct dump_source source;
     uint64_t applied_index; /* With --stale, the node's log index at the start. Otherwise 0. */
     bool has_exports;       /* The node returns records that say which dependencies are unmet. */
+    bool reads_reruns;      /* The cluster's jobs read the result of a rerun, not the original's. */
     struct kth_events_options events;
     int state; /* The job state being listed. States with lower values were already listed. */
     /* Ids of the jobs that became available while that state was being listed, oldest first. */

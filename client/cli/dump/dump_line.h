@@ -21,6 +21,7 @@
     X(AVAILABLE_AT_MS, "available_at_ms")     \
     X(BATCH_MEMBERS, "batch_members")         \
     X(PENDING_CALLBACKS, "pending_callbacks") \
+    X(REPLACES_ORIGINAL, "replaces_original") \
     X(BATCH, "batch")
 
 enum dump_key {

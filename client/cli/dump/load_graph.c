@@ -58,10 +58,11 @@ static void add_edge(struct load_graph *graph, struct edge edge)
     buffer_put(&graph->edges, &edge, sizeof(edge));
 }
 
-static void add_redo(struct load_graph *graph, const struct kth_job *job)
+static void add_redo(struct load_graph *graph, const struct kth_job *job, bool replaces_original)
 {
     struct redo redo = {job->id, job->id, job->inserted_at_ms, job->seq};
     bool is_redone = kth_job_rerun_of(job, &redo.of);
+    if (is_redone && !replaces_original) return;
     for (size_t i = job->history_count; i > 0 && !is_redone; i--) {
         is_redone = job->history[i - 1].event == KTH_EVENT_RETRIED;
         redo.at_ms = job->history[i - 1].at_ms;
@@ -69,7 +70,8 @@ static void add_redo(struct load_graph *graph, const struct kth_job *job)
     if (is_redone) buffer_put(&graph->redos, &redo, sizeof(redo));
 }
 
-void load_graph_add_edges(struct load_graph *graph, const struct job_import *import)
+void load_graph_add_edges(struct load_graph *graph, const struct job_import *import,
+                          bool replaces_original)
 {
     const struct job_export *export = &import->export;
     const struct kth_job *job = &export->job;
@@ -84,7 +86,7 @@ void load_graph_add_edges(struct load_graph *graph, const struct job_import *imp
     if (kth_job_rerun_of(job, &other)) {
         add_edge(graph, (struct edge){job->id, other, 0, EDGE_ORIGINAL});
     }
-    add_redo(graph, job);
+    add_redo(graph, job, replaces_original);
     if (!kth_id_is_zero(&import->batch)) {
         add_edge(graph,
                  (struct edge){batch_job_id(&import->batch), job->id, job->seq, EDGE_MEMBER});

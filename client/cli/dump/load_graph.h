@@ -31,7 +31,9 @@ void load_graph_init(struct load_graph *graph);
 void load_graph_release(struct load_graph *graph);
 
 void load_graph_add_job(struct load_graph *graph, const struct kth_id *id, int state);
-void load_graph_add_edges(struct load_graph *graph, const struct job_import *import);
+/* A rerun supersedes its original only with @replaces_original, which older dumps never set. */
+void load_graph_add_edges(struct load_graph *graph, const struct job_import *import,
+                          bool replaces_original);
 
 /* Prepares the graph for the functions below. Returns false if memory ran out while adding. */
 bool load_graph_index(struct load_graph *graph);

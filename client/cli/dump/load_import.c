@@ -141,7 +141,7 @@ static bool link_reruns(struct load *load, struct job_export *export, struct buf
     struct slice stored;
     struct job_after after;
     uint8_t value[1 + (KTH_AFTER_MAX * KTH_ID_BYTES)];
-    if (export->job.state == KTH_JOB_COMPLETED || !job_after_find(before, &after)) return true;
+    if (!job_after_find(before, &after)) return true;
     (void)job_option_find(before, JOB_OPTION_AFTER, &stored);
     memcpy(value, stored.data, stored.size);
     for (size_t i = 0; i < after.count; i++) {

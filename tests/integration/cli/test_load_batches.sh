@@ -72,3 +72,33 @@ loads "$scratch/dump" || fail "cannot load the reruns: $(cat "$scratch/out")"
 expect_text "$scratch/out" "job $early cannot read all of its upstream results"
 "$kathikon" before "$early" >/dev/null 2>&1 && fail 'the old result stands in for an unfinished rerun'
 passed 'a loaded job reads the newest rerun, unless that has failed'
+
+start_node rerun_callback
+batch=$(open_batch --then merge --queue pages) || fail 'cannot open a batch'
+redone=$(id_of enqueue page --queue pages --batch "$batch")
+quietly "$kathikon" batch close "$batch"
+complete_pages 2
+copy=$("$kathikon" rerun "$redone")
+complete_pages 1
+quietly "$kathikon" rerun "$redone" --args 1
+quietly "$kathikon" rerun "$redone" --queue debug
+complete_pages 1
+callback=$("$kathikon" rerun "$("$kathikon" --json batch show "$batch" | jq -r .job)")
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'
+for flag in '' --finished; do
+  start_node "moved_callback$flag"
+  loads "$scratch/dump" ${flag:+"$flag"} || fail "cannot load the callback job's rerun: $(cat "$scratch/out")"
+  [ "$(reads "$callback")" = "$copy" ] || fail "the callback job's rerun reads '$(reads "$callback")' after a load $flag"
+done
+passed 'the rerun of a completed callback job reads the newest exact copy after a load'
+
+KATHIKON_HOLD_LEVEL=9 start_node held
+redone=$(id_of enqueue page --queue pages)
+complete_pages 1
+dependent=$(id_of enqueue merge --after "$redone")
+quietly "$kathikon" rerun "$redone"
+"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'
+start_node raised
+loads "$scratch/dump" || fail "cannot load a dump of level 9: $(cat "$scratch/out")"
+[ "$(reads "$dependent")" = "$redone" ] || fail "the dependent reads '$(reads "$dependent")'"
+passed 'a rerun below feature level 10 does not count after a load either'
