@@ -206,11 +206,12 @@ func (b *Batch) withKey(job NewJob) NewJob {
 }
 
 // checkMembers returns ErrConflict if the closed batch lacks more of the jobs than it has removed
-// members. A repeated unique key was never stored.
+// members. A skipped duplicate was never stored.
 func (b *Batch) checkMembers(ctx context.Context, jobs []encodedJob) error {
 	var found struct {
 		Missing []int
 		Removed int64
+		Skipped bool
 	}
 	if err := b.client.Request(ctx, http.MethodPost, b.path("/membership"), fields{"jobs": idsOf(jobs)}, &found); err != nil {
 		return err
@@ -221,7 +222,7 @@ func (b *Batch) checkMembers(ctx context.Context, jobs []encodedJob) error {
 			found.Missing = found.Missing[1:]
 		}
 		_, isRepeat := b.keys.unique.LoadOrStore([2]string{job.Task, job.Unique}, true)
-		if isMissing && (job.Unique == "" || !isRepeat) && b.keys.unknown.Add(1) > found.Removed {
+		if isMissing && (job.Unique == "" || (!isRepeat && !found.Skipped)) && b.keys.unknown.Add(1) > found.Removed {
 			return &Error{Kind: ErrConflict, Type: "state", Job: job.NewJob,
 				Detail: fmt.Sprintf("batch %s was closed without job %s (%s); enqueue it with another batch key", b.ID, job.ID, job.Task)}
 		}

@@ -2052,11 +2052,12 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [missing, removed]
+                required: [missing, removed, skipped]
                 properties:
                   missing: {type: array, items: {type: integer, format: int32}, description: 'Their indexes in `jobs`, starting at 0'}
                   removed: {type: integer, format: int64, description: The number of removed members. Their ids count as missing}
-              example: {missing: [0], removed: 0}
+                  skipped: {type: boolean, description: Whether the batch may have skipped any missing job with a unique key as a duplicate}
+              example: {missing: [0], removed: 0, skipped: false}
         default: {$ref: '#/components/responses/Problem'}
   /v1/batches/{id}/close:
     parameters: [{$ref: '#/components/parameters/BatchId'}]

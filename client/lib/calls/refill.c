@@ -73,13 +73,15 @@ static uint64_t hash_text(uint64_t hash, struct slice text)
     return word_hash_mix(hash + text.size);
 }
 
-static void judge(struct refill *refill, struct pending_job *job, bool is_member, uint64_t removed)
+static void judge(struct refill *refill, struct pending_job *job, uint8_t found, uint64_t removed)
 {
     struct job_unique unique;
-    bool is_repeat = job_unique_find(job->spec.options, &unique) &&
-                     !add_hash(refill, hash_text(hash_text(0, job->spec.worker), unique.key) | 1);
-    if (!is_member && is_repeat) {
-        pending_job_fail(job, KTH_ERR_DUPLICATE, "an earlier member has the same unique key");
+    bool is_member = found == 1;
+    bool has_key = job_unique_find(job->spec.options, &unique);
+    bool is_repeat =
+        has_key && !add_hash(refill, hash_text(hash_text(0, job->spec.worker), unique.key) | 1);
+    if ((!is_member && is_repeat) || (has_key && found == MEMBERSHIP_MAYBE_SKIPPED)) {
+        pending_job_fail(job, KTH_ERR_DUPLICATE, "another job had the same unique key");
     } else if (is_member || ++refill->unknown <= removed) {
         pending_job_fail(job, KTH_ERR_EXISTS, "");
     } else {
@@ -108,7 +110,7 @@ static enum kth_status check_page(struct kth_client *client, struct refill *refi
     }
     for (size_t i = 0; status == KTH_OK && i < found.is_member.size && i < count; i++) {
         if (jobs[i].status != KTH_ERR_UNKNOWN) continue;
-        judge(refill, &jobs[i], found.is_member.data[i] != 0, found.removed);
+        judge(refill, &jobs[i], found.is_member.data[i], found.removed);
     }
     call_release(&call);
     return status;

@@ -8,7 +8,7 @@
 #define REFILL_NO_MEMORY "not enough memory to check the jobs of the closed batch"
 
 /* Sets the status of each job that would be sent: KTH_ERR_EXISTS if @batch has the job,
- * KTH_ERR_DUPLICATE if the job repeats a unique key of this refill, and otherwise KTH_ERR_STATE. As
+ * KTH_ERR_DUPLICATE if the batch has skipped the job's unique key, and otherwise KTH_ERR_STATE. As
  * many unknown jobs count as existing as the batch has removed members. Returns the call's status.
  * Only one thread at a time may check a batch. */
 enum kth_status refill_check(struct kth_client *client, const struct kth_id *batch,

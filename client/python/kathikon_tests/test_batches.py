@@ -110,6 +110,30 @@ class MemberTest(unittest.TestCase):
             self.assertNotEqual(batch.enqueue(idle(2, unique="outside")).id, outside.id)
         self.assertEqual(record(batch)["members"], 1)
 
+    def test_a_refill_skips_the_key_of_the_job_that_filled_the_batch(self):
+        client.enqueue(idle(1, unique="refiller").with_options(queue="refiller", lease=3600))
+        [claimed] = client.request("POST", "/v1/jobs/claim", {"queues": ["refiller"]})["jobs"]
+        self.addCleanup(running.reset, running.set(Attempt(claimed)))
+        for _ in range(2):
+            with client.batch(key="own key") as own, client.batch(key="other key") as other:
+                own.enqueue_many([idle(2, unique="refiller"), idle(3)])
+                other.enqueue(idle(2, unique="not held"))
+        self.assertEqual(record(own)["members"], 1)
+        self.assertRaisesRegex(Conflict, "was closed without job", own.enqueue, idle(4))
+        self.assertRaisesRegex(Conflict, "was closed without job", other.enqueue, idle(4, unique="extra"))
+
+    def test_a_refill_skips_a_key_that_a_member_took_while_the_batch_was_open(self):
+        first = client.batch(key="crawl")
+        first.enqueue(idle(1).with_options(queue="crawl", lease=3600))
+        [claimed] = client.request("POST", "/v1/jobs/claim", {"queues": ["crawl"]})["jobs"]
+        as_member = running.set(Attempt(claimed))
+        client.enqueue(idle(2, unique="found early", batch=first.id))
+        running.reset(as_member)
+        for _ in range(2):
+            with client.batch(key="crawl") as batch:
+                batch.enqueue_many([idle(1).with_options(queue="crawl", lease=3600), idle(2, unique="found early")])
+        self.assertEqual(record(batch)["members"], 2)
+
     def test_a_members_bulk_enqueue_needs_its_lease_and_its_own_batch(self):
         with client.batch() as other:
             other.enqueue(idle(0))

@@ -251,9 +251,12 @@ enum kth_status before_result_decode(struct slice body, struct before_result *re
 
 struct membership_result {
     uint64_t removed;       /* The number of removed members, whose ids are lost. */
-    struct slice is_member; /* One byte per requested id: 1 for a member, or else 0. */
+    struct slice is_member; /* One byte per requested id: 1 for a member, 0, or the value below. */
 };
 #define FIELDS_membership_result(F) F(u64, removed), F(slice16, is_member)
+
+/* The batch lacks the job, but may have skipped it as a duplicate if it has a unique key. */
+#define MEMBERSHIP_MAYBE_SKIPPED 2u
 
 void membership_result_encode(struct buffer *to, const struct membership_result *it);
 enum kth_status membership_result_decode(struct slice body, struct membership_result *result_out);

@@ -173,7 +173,7 @@ class BatchesTest(ApiTest):
         self.good(send("DELETE", "/v1/jobs/" + members[0]))
         self.assertEqual(self.good(get(path + "/results"))["gone"], 1)
         found = self.good(post(path + "/membership", {"jobs": [*members, self.make()]}))
-        self.assertEqual(found, {"missing": [0, 3], "removed": 1})
+        self.assertEqual(found, {"missing": [0, 3], "removed": 1, "skipped": False})
         for jobs in [], members * 334:
             self.refused(post(path + "/membership", {"jobs": jobs}), 400, "invalid", field="jobs")
 

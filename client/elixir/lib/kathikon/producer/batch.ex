@@ -125,11 +125,12 @@ defmodule Kathikon.Batch do
     :exists
   end
 
-  defp check_member!(%{id: id, positions: table}, job, is_missing, %{"removed" => removed}) do
+  defp check_member!(%{id: id, positions: table}, job, is_missing, %{"removed" => removed} = found) do
     key = job.options[:unique_key]
     is_repeat = key != nil and not :ets.insert_new(table, {{:unique, job.worker, key}})
+    is_skipped = is_repeat or (key != nil and found["skipped"] == true)
 
-    if is_missing and not is_repeat and :ets.update_counter(table, :unknown, 1, {:unknown, 0}) > removed do
+    if is_missing and not is_skipped and :ets.update_counter(table, :unknown, 1, {:unknown, 0}) > removed do
       message = "batch #{id} was closed without #{Job.label(job)}; enqueue it with another batch key"
       raise %{Error.new(:conflict, message) | type: "state", job: job}
     end

@@ -124,10 +124,11 @@ module Kathikon
 
     # Returns the jobs. Raises Conflict if the closed batch lacks more of them than it has removed members.
     def check_members(jobs)
-      missing, removed = call("POST", "/v1/batches/#{@id}/membership", { jobs: jobs.map(&:id) }).values_at("missing", "removed")
+      found = call("POST", "/v1/batches/#{@id}/membership", { jobs: jobs.map(&:id) })
       jobs.each_with_index do |job, at|
         key = job.options[:unique] && [job.worker, job.options[:unique]]
-        if missing.include?(at) && !@unique_keys[key] && @lock.synchronize { @unknown += 1 } > removed
+        is_skipped = key && (found["skipped"] || @unique_keys[key])
+        if found["missing"].include?(at) && !is_skipped && @lock.synchronize { @unknown += 1 } > found["removed"]
           message = "batch #{@id} was closed without job #{job.id} (#{job.worker}); enqueue it with another batch key"
           raise Conflict.new(message, type: "state", status: 409)
         end
