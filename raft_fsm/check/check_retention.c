@@ -4,6 +4,7 @@
 #include "raft_fsm/state/clock/clock_lead.h"
 #include "raft_fsm/state/retention/classes.h"
 #include "raft_fsm/state/retention/finished_jobs.h"
+#include "raft_fsm/state/retention/pins.h"
 
 struct recount {
     uint64_t used[USAGE_MEASURE_COUNT][TIER_COUNT];
@@ -22,12 +23,13 @@ static bool has_pin_timer(const struct fsm *fsm, uint32_t slot, struct recount *
     const struct job *job = job_at(&fsm->jobs, slot);
     struct timer timer = {.seq = job->order, .slot = slot};
     struct kth_id batch;
-    if (job->kept.as != JOB_CLASS_MEMBER) {
+    if (!class_ends_with_batch(job->kept.as)) {
         timer.due = job_pin_end_ms(fsm, job, job->kept.as);
         return has_timer(&fsm->pin_ends, timer, sum);
     }
     if (!job_batch_find(job_payload(job).options, &batch)) return false;
     (void)pin_table_ensure(&sum->pins, &batch);
+    timer.due = job->kept.as;
     uint32_t at = pin_table_find(&fsm->pins, &batch);
     return at != SLOT_NONE && has_timer(pin_at(&fsm->pins, at)->members, timer, sum);
 }
@@ -149,8 +151,8 @@ static const char *check_pins(const struct fsm *fsm, struct recount *sum)
         const struct timer_heap *members = pin_at(&fsm->pins, at)->members;
         if (members == NULL) continue;
         sum->timers -= members->count;
-        const struct timer timer = {member_pin_end_ms(fsm, &counted->id),
-                                    timer_heap_first(members)->seq, at};
+        const struct timer *first = timer_heap_first(members);
+        const struct timer timer = {pins_batch_end_ms(fsm, &counted->id, first), first->seq, at};
         if (!has_timer(&fsm->pins.batches, timer, sum)) return "a batch has the wrong pin timer";
     }
     return NULL;

@@ -40,6 +40,7 @@ enum model_class {
     CLASS_KEY,
     CLASS_DEPENDENCY,
     CLASS_MEMBER,
+    CLASS_REPAIR,
     CLASS_CAUSE,
     CLASS_WORK
 };

@@ -39,15 +39,16 @@ static bool awaits_repair(const struct model *model, const struct model_batch *b
     return batch->is_prevented && job != NULL && job->view.state == KTH_JOB_CANCELLED;
 }
 
-static uint64_t member_pin_end(const struct model *model, const struct kth_id *id)
+static uint64_t member_pin_end(const struct model *model, const struct kth_id *id,
+                               enum model_class pin)
 {
     for (unsigned i = 0; i < model->batch_count; i++) {
         const struct model_batch *batch = model->batches[i];
         const struct batch_row *row = &batch->row;
         if (batch->deleted || row->job.size == 0 || !kth_id_equal(&row->id, id)) continue;
+        if (pin == CLASS_REPAIR && awaits_repair(model, batch)) return UINT64_MAX;
         if (row->state >= BATCH_SUCCEEDED) {
-            return model_callback_may_run(model, batch) || awaits_repair(model, batch) ? UINT64_MAX
-                                                                                       : 0;
+            return model_callback_may_run(model, batch) ? UINT64_MAX : 0;
         }
         bool is_idle = row->members == row->completed + row->cancelled + row->discarded;
         if (row->state != BATCH_OPEN || !is_idle) return UINT64_MAX;
@@ -67,7 +68,10 @@ static uint64_t pin_end(const struct model *model, const struct model_job *job,
 {
     const struct slice options = model_slice(job->view.options);
     struct job_unique unique;
-    if (pin == CLASS_MEMBER) return member_pin_end(model, &job->batch->row.id);
+    if (pin == CLASS_MEMBER || pin == CLASS_REPAIR) {
+        uint64_t end_ms = member_pin_end(model, &job->batch->row.id, pin);
+        return pin == CLASS_REPAIR && end_ms != UINT64_MAX ? end_ms + 1 : end_ms;
+    }
     if (pin == CLASS_KEY) {
         return job_unique_find(options, &unique) ? job->view.inserted_at_ms + unique.span_ms : 0;
     }
@@ -104,7 +108,8 @@ static bool is_needed_rerun(const struct model *model, const struct model_job *j
     bool is_member = first->batch != NULL && !first->batch->deleted;
     return pin_end(model, first, CLASS_DEPENDENCY) > model->wall_ms ||
            pin_end(model, first, CLASS_DEAD_INPUT) > model->wall_ms ||
-           (is_member && pin_end(model, first, CLASS_MEMBER) > model->wall_ms);
+           (is_member && pin_end(model, first, CLASS_MEMBER) > model->wall_ms) ||
+           (is_member && awaits_repair(model, first->batch));
 }
 
 static enum model_class classify(const struct model *model, const struct model_job *job)
@@ -124,7 +129,8 @@ static enum model_class classify(const struct model *model, const struct model_j
     if (is_needed_rerun(model, job)) return CLASS_DEPENDENCY;
     if (is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms) return CLASS_MEMBER;
     bool is_input = model->level >= 7 && pin_end(model, job, CLASS_DEAD_INPUT) > model->wall_ms;
-    return is_input ? CLASS_DEAD_INPUT : own;
+    if (is_input) return CLASS_DEAD_INPUT;
+    return is_member && awaits_repair(model, job->batch) ? CLASS_REPAIR : own;
 }
 
 /* The rank of the timed keys that are never evicted. */
@@ -136,6 +142,7 @@ static enum model_class rank(const struct model *model, const struct model_job *
                              enum model_class of)
 {
     if (of == CLASS_KEY && model->level >= 10 && !model_is_message(job)) return RANK_KEPT_KEY;
+    if (of == CLASS_REPAIR) return CLASS_DEAD_INPUT;
     return of == CLASS_DEPENDENCY || of == CLASS_MEMBER ? CLASS_KEY : of;
 }
 

@@ -31,6 +31,12 @@ static inline bool class_ends(enum job_class job_class)
     return job_class >= JOB_CLASS_CAUSE;
 }
 
+/* Returns true if that timer is the one of the job's batch. */
+static inline bool class_ends_with_batch(enum job_class job_class)
+{
+    return job_class == JOB_CLASS_MEMBER || job_class == JOB_CLASS_REPAIR;
+}
+
 /* Returns the dependents that keep a job of this class. */
 static inline enum dependents class_dependents(enum job_class job_class)
 {
@@ -64,8 +70,11 @@ bool job_holds_timed_key(const struct fsm *fsm, const struct job *job);
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
 
 /* These functions return the wall time at which a pin ends. That is 0 if there is no such pin, and
- * UINT64_MAX if the time is unknown. @reason is a class that ends, except JOB_CLASS_MEMBER. */
+ * UINT64_MAX if the time is unknown. @reason is a class that ends, but not with a batch. */
 uint64_t job_pin_end_ms(const struct fsm *fsm, const struct job *job, enum job_class reason);
 uint64_t member_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id);
+
+/* Like member_pin_end_ms(), but for JOB_CLASS_REPAIR. That class always ends later. */
+uint64_t repair_pin_end_ms(const struct fsm *fsm, const struct kth_id *batch_id);
 
 #endif

@@ -7,14 +7,21 @@
 
 /* --- Batches --- */
 
+uint64_t pins_batch_end_ms(const struct fsm *fsm, const struct kth_id *batch,
+                           const struct timer *first)
+{
+    return first->due == JOB_CLASS_REPAIR ? repair_pin_end_ms(fsm, batch)
+                                          : member_pin_end_ms(fsm, batch);
+}
+
 /* Sets the timer of the record @at. Its first member breaks ties, because slots differ by node. */
 static void set_batch_timer(struct fsm *fsm, uint32_t at)
 {
     const struct pin *pin = pin_at(&fsm->pins, at);
     timer_heap_set(&fsm->pins.batches, at, UINT64_MAX);
     if (pin->members == NULL || pin->members->count == 0) return;
-    const struct timer timer = {member_pin_end_ms(fsm, &pin->id),
-                                timer_heap_first(pin->members)->seq, at};
+    const struct timer *first = timer_heap_first(pin->members);
+    const struct timer timer = {pins_batch_end_ms(fsm, &pin->id, first), first->seq, at};
     timer_heap_add(&fsm->pins.batches, &timer);
 }
 
@@ -116,8 +123,9 @@ void pins_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
     struct timer timer = {.seq = job->order, .slot = slot};
     job_side_at(&fsm->jobs, slot)->pin_place = 0;
-    if (job->kept.as == JOB_CLASS_MEMBER) {
+    if (class_ends_with_batch(job->kept.as)) {
         uint32_t at = batch_pin(fsm, job);
+        timer.due = job->kept.as;
         timer_heap_add(pin_at(&fsm->pins, at)->members, &timer);
         set_batch_timer(fsm, at);
     } else {
@@ -128,7 +136,7 @@ void pins_add(struct fsm *fsm, uint32_t slot, const struct job *job)
 
 void pins_remove(struct fsm *fsm, uint32_t slot, const struct job *job)
 {
-    if (job->kept.as == JOB_CLASS_MEMBER) {
+    if (class_ends_with_batch(job->kept.as)) {
         uint32_t at = batch_pin(fsm, job);
         timer_heap_remove(pin_at(&fsm->pins, at)->members, slot);
         set_batch_timer(fsm, at);

@@ -16,4 +16,9 @@ void pins_remove(struct fsm *fsm, uint32_t slot, const struct job *job);
 /* Returns the timer of the job whose pin ends first. Its time is UINT64_MAX if no end is known. */
 struct timer pins_first(const struct fsm *fsm);
 
+/* Returns when the pin of a batch's @first member ends. The heap of a batch's members has each job's
+ * class as its due time, which puts the class that ends sooner first. */
+uint64_t pins_batch_end_ms(const struct fsm *fsm, const struct kth_id *batch,
+                           const struct timer *first);
+
 #endif
