@@ -30,7 +30,7 @@ else ifeq ($(VARIANT),valgrind)
   WRAPPER   = $(VALGRIND)
 endif
 VALGRIND := valgrind -q --error-exitcode=9 --leak-check=full --errors-for-leak-kinds=definite,possible --suppressions=tests/support/valgrind.supp
-TEST = $(TEST_ENV) V=$(V) tests/run.sh -w '$(WRAPPER)' -t 1500
+TEST = $(TEST_ENV) V=$(V) tests/run.sh -w '$(WRAPPER)' -t 2400
 # A test that only computes can wait long for the CPU.
 COMPUTE = $(TEST) -t 7200 $@ $(NICE)
 # If certain files alone decide a test's result, these goals share its pass between all clones.

@@ -334,7 +334,7 @@ static void c87_a_handler_that_misbehaves_hurts_its_own_job_alone(void **state)
     start(&worker, "c87", setting);
     wait_state(good, 50, KTH_JOB_COMPLETED);
     wait_state(bad, 2, KTH_JOB_DISCARDED);
-    wait_state(&unknown, 1, KTH_JOB_SCHEDULED); /* others may know it */
+    wait_state(&unknown, 1, KTH_JOB_AVAILABLE); /* It waits for a worker that knows it. */
     assert_attempts(good, 50, 1);
     assert_reason(&bad[0], "the handler ended its thread");
     assert_reason(&bad[1], "the handler exceeded its time limit of 300 ms");

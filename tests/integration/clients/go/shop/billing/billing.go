@@ -40,7 +40,7 @@ func Handle(worker *kathikon.Worker, client *kathikon.Client) {
 // checkout is interrupted after the first charge of its first attempt. The batch's key keeps the retry from charging twice.
 func checkout(ctx context.Context, client *kathikon.Client, items []Item) (string, error) {
 	job, then := kathikon.Current(ctx), Receipt.Job(nil)
-	batch, err := client.Batch(ctx, kathikon.NewBatch{Key: job.ID, Then: &then}, func(batch *kathikon.Batch) error {
+	batch, err := client.Batch(ctx, kathikon.NewBatch{Key: job.ID, Then: &then, When: "ended"}, func(batch *kathikon.Batch) error {
 		for i, item := range items {
 			if i == 1 && job.Attempt == 1 {
 				return kathikon.RetryAfter(0, errors.New("the database connection was reset"))
