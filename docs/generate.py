@@ -32,7 +32,8 @@ LIMITS = {
     "or [fewer](../operations/sizing.md#memory-limit) while memory is full",
     "Progress note": "{KTH_NOTE_MAX:size}",
     "Checkpoint of a job": "{KTH_CHECKPOINT_MAX:size}",
-    "Worker sessions": "{KTH_SESSIONS_MAX}, each with {KTH_SESSION_LEASES_MAX} leases",
+    "Worker sessions": "{KTH_SESSIONS_MAX}, each with {KTH_SESSION_LEASES_MAX} leases and {KTH_SESSION_TASKS_MAX} declared tasks "
+    "({KTH_SESSION_TASKS_BYTES_MAX:size}); a worker with more takes every task",
     "Queues": "{KTH_QUEUES_MAX}",
     "Schedules": "{KTH_SCHEDULES_MAX}",
     "Batches": "{KTH_BATCHES_MAX}, nested up to {KTH_BATCH_DEPTH_MAX} levels deep",

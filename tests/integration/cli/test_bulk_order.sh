@@ -60,8 +60,9 @@ actions_keep_order
 passed 'moves, redrives and retries send the jobs of an ordered group together'
 
 # Line 1001 is in a later command than the first rejected line, and the queue could have room by then.
+# One group may use 95% of the limit, which is 999 jobs.
 for queue in http cli; do
-  kathikon queues set $queue --waiting-max 999 >/dev/null || fail 'queues set'
+  kathikon queues set $queue --waiting-max 1051 >/dev/null || fail 'queues set'
   { ordered_jobs $queue 1001 && ordered_jobs other 1; } >$queue.jsonl
 done
 upload /v1/jobs <http.jsonl | jq -c '[.new, (.errors[1] | .line, .status, .detail)]' >said
@@ -72,6 +73,7 @@ expect_text said '1000 new, 0 already existed, 2 rejected'
 passed 'a full queue rejects the rest of an ordered group, but no other job'
 
 # The first job finds its queue full and is spooled. The last job is sent later, and its queue has room.
+kathikon queues set cli --waiting-max 999 >/dev/null || fail 'queues set'
 mkdir spool
 { ordered_jobs cli 1 && ordered_jobs other 500; } >spooled.jsonl
 kathikon enqueue --jsonl spooled.jsonl --spool spool >/dev/null 2>said

@@ -103,7 +103,8 @@ def main():
         causes = {row["queue"]: row.get("cause") for row in node.call("GET", "/v1/causes")["causes"]}
     assert (causes["crashes-2"], causes["no_worker-3"]) == ("crashes", "no_worker"), causes
     alerts = expect('group by (alertname, queue) (ALERTS{alertstate="firing", queue!=""})',
-                    [(f'{{alertname="KathikonJobsWait", queue="{name}"}}', 1) for name, (_, _, fires, _) in cases.items() if fires])
+                    [(f'{{alertname="KathikonJobsWait", queue="{name}"}}', 1) for name, (_, _, fires, _) in cases.items() if fires]
+                    + [('{alertname="KathikonUnknownTask", queue="unknown_task-0"}', 1)])
     print(json.dumps({"rule_files": [str(ROOT / "deploy/monitoring/alerts.yaml")], "tests": [
         {"name": "waiting jobs", "interval": "1m", "input_series": series,
          "promql_expr_test": [alerts, *(expect_backlog(name, count) for name, (_, count, _, _) in cases.items())]},
