@@ -200,7 +200,7 @@ fault markdown 'a dead link' "add README.md 'See [this](no/such/file.md#part).'"
 fault markdown 'a link to a missing heading' "add node/a.md '# A\n[Here](../README.md#title), [not here](../README.md#gone).'" \
   'dead link to ../README.md#gone'
 fault size 'a large file' 'head -c 600000 /dev/zero >blob' 'blob: larger than'
-fault size 'a large dashboard' 'mkdir client/dashboard; seq 60000 >client/dashboard/a.js' 'more than 100,000'
+fault size 'a large dashboard' 'mkdir client/dashboard; seq 60000 >client/dashboard/a.js' 'more than 120,000'
 fault spelling 'a typing error' "add README.md 'Te''h end.'" 'README.md'
 fault cases 'a case that no page explains' "add tests/test_sum.c '/* C99: sums */'; echo '| C01 | x | y |' >tests/CASES.md" 'C01 C99'
 fault cases 'a case in the name of a test' "add tests/test_sum.c 'TEST(c98_sums)'; touch tests/CASES.md" 'C98'
