@@ -1,5 +1,8 @@
 #include "rpc/api/claim_response.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/json/job_json.h"
@@ -79,4 +82,20 @@ void claim_response_release_all(struct slice claimed, struct buffer *back)
     for (uint16_t left = read_u16(&reader); left > 0 && claimed_job_next(&reader, &job); left--) {
         claim_response_release(&job, back);
     }
+}
+
+struct problem claim_response_problem(const struct command_claim *command, enum kth_status status,
+                                      const char *message)
+{
+    struct problem problem = {.status = status, .detail = slice_text(message)};
+    for (uint16_t i = 0; status == KTH_ERR_REFUSED && i < command->queue_count; i++) {
+        const struct slice queue = command->queues[i];
+        char words[KTH_QUEUE_NAME_MAX + 32];
+        (void)snprintf(words, sizeof words, "claim from queue '%.*s'", (int)queue.size,
+                       (const char *)queue.data);
+        if (strstr(message, words) == NULL) continue;
+        problem.queue = queue;
+        break;
+    }
+    return problem;
 }

@@ -5,7 +5,9 @@
 
 #include <stdbool.h>
 
+#include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
+#include "rpc/api/problem.h"
 
 /* Writes the jobs in @claimed, the node's result, to @response as JSON. Some jobs may not fit,
  * because their arguments arrive compressed and can be much larger as JSON. No further job fits
@@ -28,5 +30,9 @@ void claim_response_discard(const struct claimed_job *job, struct buffer *back);
 
 /* Appends commands to @back that release all the jobs in @claimed. */
 void claim_response_release_all(struct slice claimed, struct buffer *back);
+
+/* Returns the problem for the failed claim @command. It names the forbidden queue, if @message does. */
+struct problem claim_response_problem(const struct command_claim *command, enum kth_status status,
+                                      const char *message);
 
 #endif

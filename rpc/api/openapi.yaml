@@ -42,6 +42,9 @@ info:
     has the same header, the node serves it only if it belongs to that cluster, or to a cluster that replaced it in a forced recovery.
     Otherwise the request has no effect, and fails with 421 and the type `urn:kathikon:cluster`.
 
+    **Using the leader.** Any node serves any request. The leader adds the response header `Kathikon-Direct: true` while it has spare
+    capacity. A busy client that sends its requests to that node saves a round trip, and should leave when the header is missing.
+
     **Payloads** (`args`, `result`, `meta`) are arbitrary bytes, and each has three possible keys. `args` holds a JSON value, which
     is stored byte for byte, including key order, whitespace and digits. `args_text` holds a string. `args_base64` holds anything
     else. A response uses the first form that can represent the payload. With `payloads=text`, responses never use the JSON form.
@@ -404,48 +407,17 @@ paths:
         content:
           application/json:
             schema:
-              type: object
-              additionalProperties: false
+              allOf: [{$ref: '#/components/schemas/Claim'}]
+              unevaluatedProperties: false
               properties:
-                queues:
-                  description: |
-                    The queues to claim from; the default is `default`. Without weights, jobs come from the first queue that has
-                    any. With weights, queues are served in proportion: `critical=5` and `mail=1` yield five critical jobs for each
-                    mail job.
-                  type: array
-                  maxItems: 64
-                  items: {type: string}
-                count:
-                  description: |
-                    The maximum number of jobs to claim and start at once. It may be 0 if `prefetch` is not. Such a claim ignores
-                    `wait_ms`. Default: 1
-                  type: integer
-                  minimum: 0
-                  maximum: 1000
-                prefetch:
-                  description: |
-                    The maximum number of extra jobs, which follow the first `count` jobs in the response and may wait in the worker.
-                    The claim stops at the first extra job that must not wait, such as a job on its last attempt. `count` and
-                    `prefetch` add up to at most 1,000. Default: 0
-                  type: integer
-                  minimum: 0
-                  maximum: 1000
-                lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: Overrides the lease duration of each job}
                 wait_ms: {type: integer, minimum: 0, maximum: 600000, description: 'Default: 0'}
-                session: {$ref: '#/components/schemas/Id'}
-                number: {type: integer, format: int64, minimum: 1, description: 'The sequence number of this claim in its session: 1, 2, 3, ...'}
             example: {queues: [critical=5, mail=1], count: 10, wait_ms: 30000}
       responses:
         '200':
           description: The claimed jobs, possibly none
           content:
             application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [jobs]
-                properties:
-                  jobs: {type: array, items: {$ref: '#/components/schemas/ClaimedJob'}}
+              schema: {$ref: '#/components/schemas/Claimed'}
               example:
                 jobs:
                   - {id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', queue: mail, worker: mail.send, attempt: 1,
@@ -842,24 +814,40 @@ paths:
       operationId: completeJobs
       tags: [work]
       summary: Complete jobs in bulk
-      parameters: [{$ref: '#/components/parameters/Timeout'}]
+      description: |
+        The request can carry the worker's next claim in `claim`, which saves a round trip and usually a commit. The claim runs after
+        the completions, needs `session` and `number`, and never waits for jobs. `payloads` applies to the claimed jobs.
+
+        Only the completions decide the status. If the response's `claim` is missing or is a problem, or if the response is lost,
+        send the claim with the same `number` to `POST /v1/jobs/claim`, which returns any jobs that the claim has leased.
+      parameters:
+        - {$ref: '#/components/parameters/Payloads'}
+        - {$ref: '#/components/parameters/Timeout'}
       requestBody:
         required: true
         content:
           application/json:
             schema:
-              {type: object, additionalProperties: false, required: [jobs], properties: {jobs: {type: array, maxItems: 1000, items:
-                {allOf: [{$ref: '#/components/schemas/Complete'}], required: [id],
-                 properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}}}
+              type: object
+              additionalProperties: false
+              required: [jobs]
+              properties:
+                jobs:
+                  {type: array, maxItems: 1000, items: {allOf: [{$ref: '#/components/schemas/Complete'}], required: [id],
+                   properties: {id: {$ref: '#/components/schemas/Id'}}, unevaluatedProperties: false}}
+                claim: {allOf: [{$ref: '#/components/schemas/Claim'}], required: [session, number], unevaluatedProperties: false}
             example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, token: '48211', result_text: sent}]}
       responses:
         '200':
           description: The new state of each job
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/MovedMany'}
+              schema: {$ref: '#/components/schemas/CompletedMany'}
               example: {jobs: [{id: 7f2c4acf5e77819aa5e025f250779b6a, state: completed}]}
-        '207': {$ref: '#/components/responses/SomeRefused'}
+        '207':
+          description: At least one job was rejected. The response has the result for each job
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/CompletedMany'}}
         default: {$ref: '#/components/responses/Problem'}
   /v1/jobs/fail:
     post:
@@ -3312,6 +3300,55 @@ components:
         id: {$ref: '#/components/schemas/Id'}
         state: {$ref: '#/components/schemas/StateOrGone'}
         available_at_ms: {$ref: '#/components/schemas/Time'}
+    Claim:
+      type: object
+      properties:
+        queues:
+          description: |
+            The queues to claim from; the default is `default`. Without weights, jobs come from the first queue that has
+            any. With weights, queues are served in proportion: `critical=5` and `mail=1` yield five critical jobs for each
+            mail job.
+          type: array
+          maxItems: 64
+          items: {type: string}
+        count:
+          description: |
+            The maximum number of jobs to claim and start at once. It may be 0 if `prefetch` is not. Such a claim ignores
+            `wait_ms`. Default: 1
+          type: integer
+          minimum: 0
+          maximum: 1000
+        prefetch:
+          description: |
+            The maximum number of extra jobs, which follow the first `count` jobs in the response and may wait in the worker.
+            The claim stops at the first extra job that must not wait, such as a job on its last attempt. `count` and
+            `prefetch` add up to at most 1,000. Default: 0
+          type: integer
+          minimum: 0
+          maximum: 1000
+        lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: Overrides the lease duration of each job}
+        session: {$ref: '#/components/schemas/Id'}
+        number: {type: integer, format: int64, minimum: 1, description: 'The sequence number of this claim in its session: 1, 2, 3, ...'}
+
+    Claimed:
+      type: object
+      additionalProperties: false
+      required: [jobs]
+      properties:
+        jobs: {type: array, items: {$ref: '#/components/schemas/ClaimedJob'}}
+
+    CompletedMany:
+      type: object
+      additionalProperties: false
+      required: [jobs]
+      properties:
+        jobs:
+          type: array
+          items: {anyOf: [{$ref: '#/components/schemas/Moved'}, {$ref: '#/components/schemas/Problem'}]}
+        claim:
+          description: The result of the request's `claim`. It is missing if no row was valid
+          anyOf: [{$ref: '#/components/schemas/Claimed'}, {$ref: '#/components/schemas/Problem'}]
+
     MovedMany:
       type: object
       additionalProperties: false
