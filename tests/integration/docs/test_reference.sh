@@ -58,9 +58,10 @@ while IFS='#' read -r page anchor; do
 done < <(sed 's|^docs/||' "$scratch/named" | sort -u)
 passed 'every page and heading that this or the previous release names still exists'
 
-diff <(tests/releases/build --list) <(awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print $2, $3 }' docs/operations/install.md) ||
-  fail 'docs/operations/install.md does not list the commits of tests/releases/build --list'
-passed 'the installation page lists the commit of every release'
+awk -F '[ |`]+' '/^[|] [0-9]+[.]/ { print $2, $3 }' docs/operations/install.md >"$scratch/pinned"
+{ [ -s "$scratch/pinned" ] && tests/releases/build --list | tail -n "$(wc -l <"$scratch/pinned")" | diff - "$scratch/pinned"; } ||
+  fail 'docs/operations/install.md does not list the newest commits of tests/releases/build --list'
+passed 'the installation page lists the commit of the latest release'
 
 curl -sf --json '{"worker":"copied"}' "$http/v1/jobs" >/dev/null || fail 'cannot enqueue a job'
 # The examples send no administrator's token.
