@@ -9,7 +9,7 @@ from kathikon._worker.reporter import Reporter
 class ReporterTest(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self):
         self.requests, self.responses, self.is_busy = [], [], False
-        self.reporter = Reporter(self.post, asyncio.create_task, lambda token, state: None, lambda: self.is_busy)
+        self.reporter = Reporter(self.post, asyncio.create_task, lambda token, state: None, lambda: self.is_busy, lambda: None)
 
     async def post(self, path, body, factor):
         ids = [row["id"] for row in json.loads(body)["jobs"]]

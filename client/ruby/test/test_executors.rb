@@ -6,7 +6,7 @@ require_relative "replace"
 
 # Tests the threads that run handlers, and how many jobs the worker prefetches for them.
 class ExecutorsTest < Minitest::Test
-  def slots(size, on_free = -> {}) = @slots = Kathikon::Executors.new(size, on_free, &:call)
+  def slots(size, on_free = -> {}, on_idle: -> {}) = @slots = Kathikon::Executors.new(size, on_free, on_idle, &:call)
   def teardown = @slots&.close
 
   def test_blocked_jobs_fill_every_slot_and_the_others_wait
@@ -14,6 +14,15 @@ class ExecutorsTest < Minitest::Test
     slots(3).add(Array.new(5) { |number| -> { (started << number) && gate.pop } })
     assert_equal [0, 1, 2], Array.new(3) { started.pop }.sort
     assert_equal [0, 2, 0], [@slots.free, @slots.remove { true }.size, @slots.free]
+    gate.close
+  end
+
+  def test_a_stalled_request_in_an_idle_thread_takes_no_slot
+    events, gate = Thread::Queue.new, Thread::Queue.new
+    slots(1, on_idle: -> { (events << :idle) && gate.pop }).add([-> { events << 1 }, -> { events << 2 }])
+    assert_equal [1, 2, :idle, 1], [*Array.new(3) { events.pop }, @slots.free]
+    @slots.add([-> { events << 3 }])
+    assert_equal 3, events.pop
     gate.close
   end
 

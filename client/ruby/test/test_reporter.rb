@@ -19,13 +19,17 @@ class ReporterTest < Minitest::Test
     end
   end
 
+  class NoClaims
+    def carry = nil
+  end
+
   def setup = Kathikon.logger = Logger.new(nil)
   def teardown = Kathikon.logger = nil
 
   # Reports the endings, and returns the requests once every job has been reported exactly once.
   def requests_for(endings, turns: 1, &row)
     cluster, reported = Cluster.new(&row || ->(_) { { "state" => "completed" } }), Thread::Queue.new
-    reporter = Kathikon::Reporter.new(cluster, Kathikon::Warnings.new) { |attempts| attempts.each { |attempt| reported << attempt.id.to_i } }
+    reporter = Kathikon::Reporter.new(cluster, Kathikon::Warnings.new, NoClaims.new) { |done| done.each { |attempt| reported << attempt.id.to_i } }
     endings.each_with_index { |ending, id| reporter.add(Kathikon::Attempt.new({ "id" => id.to_s, "attempt" => 1, "max_attempts" => 2 }), *ending) }
     turns.times { reporter.send_outcomes }
     assert_equal endings.each_index.to_a, endings.map { reported.pop }.sort
@@ -52,7 +56,7 @@ class ReporterTest < Minitest::Test
       sent << body.except(:token)
       raise Kathikon.error_for(413, {}) if body.key?(:result)
     end
-    Kathikon::Reporter.new(transport, Kathikon::Warnings.new).report("1", "2", "complete", { result: 7 })
+    Kathikon::Reporter.new(transport, Kathikon::Warnings.new, nil).report("1", "2", "complete", { result: 7 })
     assert_equal [{ result: 7 }, { result: { "kathikon_dropped_result" => "the cluster rejected the result with status 413" } }, {}], sent
   end
 

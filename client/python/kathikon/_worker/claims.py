@@ -17,6 +17,7 @@ class Claim:
     prefetch: int
     is_extra: bool  # other claims were open when this claim began
     is_retry: bool = False
+    was_carried: bool = False  # completions have carried it, so a repeat does not wait for jobs
     sender: asyncio.Future[Any] | None = None
     wants_text: bool = False  # its response could not be decoded, so it requests the payloads as text
 

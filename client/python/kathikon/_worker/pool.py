@@ -49,10 +49,10 @@ class Pool:
         self._engine, self._index, self.plan, self.spawn = engine, index, plan, engine.spawn
         self.slots: Slots = Slots(engine.loop, plan.concurrency, prefetch, do=partial(engine.do, plan), on_error=engine.on_error,
                                   on_outcome=self._on_outcome, on_time_limits=self.sync_watchdog, on_hung=self._on_hung, on_delivered=self._refill)
-        self._reporter = Reporter(lambda path, body, factor: self.request("POST", path, body, factor=factor), self.spawn, self._on_reported,
-                                  is_busy=lambda: self.slots.free() < 0)
         self.leases: Leases[ClaimedJob] = Leases()
         self._claimer = Claimer(self, prefetch)
+        self._reporter = Reporter(lambda path, body, factor: self.request("POST", path, body, factor=factor), self.spawn, self._on_reported,
+                                  is_busy=lambda: self.slots.free() < 0, carry=self._claimer.carry)
         settings = plan.client.transport.settings
         # Mark the URL as explicit (named), so that testing.node() does not redirect this transport.
         self._transport = Transport(replace(settings, secret=LastGood(settings.secret), named=True))
@@ -159,6 +159,9 @@ class Pool:
     def is_paused(self) -> bool:
         return self._quiet or self._engine.is_stalled
 
+    def may_claim(self) -> bool:
+        return self.is_open and self._watchdog_ready and not self.is_paused()
+
     async def _dispatch(self) -> None:
         """Start a claim in the background if one is due, and otherwise wait for a change."""
         if not self.is_open:
@@ -168,7 +171,7 @@ class Pool:
             self.sync_watchdog()
             self._engine.has_connected.set()
         self.slots.fill()
-        if self.is_paused() or not self._watchdog_ready or not self._claimer.begin():
+        if not self._claimer.begin():
             self.changed.clear()
             await self.changed.wait()
             if not self.is_open:
@@ -207,12 +210,13 @@ class Pool:
     def _on_outcome(self, held: ClaimedJob, outcome: Outcome | None) -> None:
         """Report a job's outcome. The job stays held until it is reported."""
         held.is_running = False
-        if outcome is None or self.slots.free() > 0 or not self._reporter.would_queue(outcome[0]):  # see _refill()
-            self.changed.set()
+        is_dispatch_due = outcome is None or self.slots.free() > 0 or not self._reporter.would_queue(outcome[0])  # see _refill()
         if held.progress.latest is held.progress.sent:
             self._report(held, outcome)
         else:
             self.spawn(self._report_after_progress(held, outcome))
+        if is_dispatch_due:  # the reporter then runs before the dispatcher, so its request can carry the claim for this slot
+            self.changed.set()
 
     async def _report_after_progress(self, held: ClaimedJob, outcome: Outcome | None) -> None:
         try:

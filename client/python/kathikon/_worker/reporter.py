@@ -4,6 +4,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
+from functools import partial
 from typing import Any, NamedTuple
 
 from .. import errors
@@ -12,11 +13,13 @@ from .._base.reason import REASON_BYTES, cut
 from .._base.retries import PAUSE, PAUSE_MAX, should_resend
 from .._handler.outcome import after_rejection
 from .._transport.transport import UPLOAD_BYTES, encode
+from .claimer import Carried
 from .held import ClaimedJob
 
-SENDERS_MAX = 2  # bulk requests in flight for each verb
+SENDERS_MAX = 2  # bulk requests in flight for each verb, apart from the one that carries a claim
 ROWS_MAX = 256
 BYTES_MAX = 1 << 20  # for the results in one request
+CARRY_BYTES = 1 << 14  # only a smaller request carries a claim
 TIMEOUT_FACTOR_MAX = 16
 PROGRESS_INTERVAL = 0.5
 
@@ -33,13 +36,15 @@ class Reporter:
 
     Use it only from the engine's event loop. `post` sends a request with a multiple of the usual timeout, and `spawn` starts a task.
     While `is_busy` returns true, each verb has only one request in flight, because a request costs as much CPU time as several short jobs.
+    `carry` may return a claim for the completions that leave now.
     """
 
     def __init__(self, post: Callable[[str, Any, int], Awaitable[Any]], spawn: Callable[[Coroutine[Any, Any, Any]], object],
-                 on_reported: Callable[[str, str | None], None], is_busy: Callable[[], bool]) -> None:
-        self._post, self._spawn, self._on_reported, self._is_busy = post, spawn, on_reported, is_busy
+                 on_reported: Callable[[str, str | None], None], is_busy: Callable[[], bool], carry: Callable[[], Carried | None]) -> None:
+        self._post, self._spawn, self._on_reported, self._is_busy, self._carry = post, spawn, on_reported, is_busy, carry
         self._waiting: dict[str, deque[Report]] = {"complete": deque(), "release": deque()}
         self._senders = dict.fromkeys(self._waiting, 0)
+        self._is_carrying = False
         self._warn = Throttled().warn
 
     def add(self, id: str, token: str, verb: str, fields: dict[str, Any]) -> None:
@@ -126,10 +131,36 @@ class Reporter:
         """Return each job's new state, or None if the cluster did not confirm its report."""
         try:
             body = encode({"jobs": [{"id": id, "token": token, **fields} for id, token, fields in reports]}).encode()
-            rows = (await self._post_patiently(f"{len(reports)} jobs", f"/v1/jobs/{verb}", body))["jobs"]
+            post = partial(self._post_patiently, f"{len(reports)} jobs", f"/v1/jobs/{verb}")
+            may_carry = verb == "complete" and len(body) < CARRY_BYTES and not self._waiting[verb] and not self._is_carrying
+            claim = self._carry() if may_carry else None
+            rows = (await (self._post_with_claim(post, body, claim) if claim else post(body)))["jobs"]
             return [None if "status" in row else row["state"] for _, row in zip(reports, rows, strict=True)]
         except Exception:  # a single request shows which report is at fault
             return [None] * len(reports)
+
+    async def _post_with_claim(self, post: Callable[[Any], Awaitable[Any]], body: bytes, claim: Carried) -> Any:
+        """Send completions, with the claim in the first try. The request does not count as a sender, so no report waits for its jobs."""
+        first = [b'%s,"claim":%s}' % (body[:-1], encode(claim.fields).encode())]
+
+        def body_of_try() -> bytes:
+            if first:
+                return first.pop()
+            claim.settle(None)
+            return body
+
+        self._is_carrying = True
+        self._senders["complete"] -= 1
+        try:
+            response = await post(body_of_try)
+            claim.settle(response.get("claim", {}).get("jobs"))
+            return response
+        except Exception:
+            claim.settle(None)
+            raise
+        finally:
+            self._is_carrying = False
+            self._senders["complete"] += 1
 
 
 def _take(waiting: deque[Report]) -> list[Report]:

@@ -9,7 +9,8 @@ module Kathikon
     NUMBERS_KEPT = 64 # the cluster remembers this many claim numbers of a session
 
     # `extra` is true if other claims were open when this claim began. `as_text` is true after an undecodable response.
-    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :as_text, :retried) do
+    # A claim has no `thread` while completions carry it. `carried_at` is when they left.
+    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :as_text, :retried, :carried_at) do
       def wanted = slots + prefetch
     end
 
@@ -25,6 +26,9 @@ module Kathikon
 
     # Returns the calling thread's claim, or nil.
     def own = @open.find { |claim| claim.thread.equal?(Thread.current) }
+
+    # Gives the calling thread a claim that has no thread and is not the `carried` one. Returns that claim, or nil.
+    def adopt(carried) = @open.find { |claim| !claim.thread && !claim.equal?(carried) }&.tap { |claim| claim.thread = Thread.current }
 
     # Returns a new claim. Without a backlog, it leaves some of the `free` slots to the claims that may follow.
     def start(session, free, prefetch)

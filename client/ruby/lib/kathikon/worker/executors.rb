@@ -11,9 +11,10 @@ module Kathikon
   class Executors
     NO_STORAGE = {}.freeze
 
-    # The block runs a job. `on_free` is called before and after a job if a slot is then free.
-    def initialize(size, on_free, &work)
-      @size, @on_free, @work, @lock, @wakeup = size, on_free, work, Mutex.new, ConditionVariable.new
+    # The block runs a job. `on_free` is called before and after a job if a slot is then free. A thread calls `on_idle` if its
+    # job was the last one. That call takes no slot, so it may block.
+    def initialize(size, on_free, on_idle, &work)
+      @size, @on_free, @on_idle, @work, @lock, @wakeup = size, on_free, on_idle, work, Mutex.new, ConditionVariable.new
       @waiting, @threads, @running, @idle, @reserved, @waking, @pid, @storage = [], {}, 0, 0, 0, false, Process.pid, fiber_storage
     end
 
@@ -68,6 +69,7 @@ module Kathikon
       while (job = take)
         run(job)
         break unless reusable?
+        @on_idle.call if @running.zero? && @waiting.empty?
       end
     ensure
       @lock.synchronize { @threads.delete(Thread.current) && wake } if Process.pid == @pid

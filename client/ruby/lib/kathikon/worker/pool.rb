@@ -29,7 +29,8 @@ module Kathikon
       @lock, @leases, @every = Monitor.new, Leases.new, HEARTBEAT_MAX
       @changed, @held, @released = @lock.new_cond, @leases.held, [] # `released` has the ids of the jobs that the shutdown released
       @slots = Slots.new(@worker, self, plan.concurrency)
-      @claimer, @reporter = Claimer.new(@worker, self, plan), Reporter.new(@transport, @warnings) { |attempts| forget(attempts) }
+      @claimer = Claimer.new(@worker, self, plan)
+      @reporter = Reporter.new(@transport, @warnings, @claimer) { |attempts| forget(attempts) }
     end
 
     # Serves the queues until the pool has shut down. Returns the number of jobs that the shutdown requeued.
@@ -38,7 +39,8 @@ module Kathikon
       queues = @claimer.queues
       log(:info, ["serving queues #{queues.to_a.join(", ")} with concurrency #{@plan.concurrency}", *queues.rule, *cluster].join(", "))
       steps = %i[open_session declare_again flush_progress release_stale check_leases].map { |name| method(name) } +
-              ([-> { @claimer.claim }] * @claimer.thread_count) + ([-> { @reporter.send_outcomes }] * Reporter::SENDERS)
+              [-> { @claimer.watch_carried }] + ([-> { @claimer.claim }] * @claimer.thread_count) +
+              ([-> { @reporter.send_outcomes }] * Reporter::SENDERS)
       # The threads inherit this mask, which also defers a Cut that arrives before they begin to run.
       loops = Thread.handle_interrupt(Claimer::Cut => :never) { steps.map { |step| Thread.new { @engine.forever(method(:handle_error), step) } } }
       wait { @stopping }

@@ -9,6 +9,7 @@ module Kathikon
   class Reporter
     SENDERS = 2 # threads that call `send_outcomes`, and so the shared requests in flight
     ROWS_MAX, BYTES_MAX = 256, 1 << 20 # a request takes no more rows once it has reached either limit
+    CARRY_BYTES = 1 << 14 # only a smaller request carries a claim
     SHARED_VERBS = %w[complete release].freeze
     TIMEOUT = 8.0 # for each request; one of several nodes gets half
     UPLOAD_TIMEOUT_MAX = 64.0
@@ -16,14 +17,15 @@ module Kathikon
     Report = Struct.new(:attempt, :verb, :fields)
 
     # The block receives the attempts whose outcome the cluster has confirmed or finally rejected.
-    def initialize(transport, warnings, &on_reported)
-      @transport, @warnings, @on_reported, @pending, @lock = transport, warnings, on_reported, Thread::Queue.new, Mutex.new
+    def initialize(transport, warnings, claimer, &on_reported)
+      @transport, @warnings, @claimer, @on_reported = transport, warnings, claimer, on_reported
+      @pending, @lock, @ready = [], Mutex.new, ConditionVariable.new
     end
 
     # Logs an attempt's outcome and queues it for sending. This method never waits.
     def add(attempt, verb, fields)
       log_outcome(attempt, verb, fields)
-      @pending << Report.new(attempt, verb, fields)
+      enqueue([Report.new(attempt, verb, fields)])
     end
 
     # Logs and sends an attempt's outcome in the calling thread. Returns the job's new state, or nil.
@@ -37,7 +39,20 @@ module Kathikon
 
     # Waits for outcomes, and sends those that are ready.
     def send_outcomes
-      @lock.synchronize { take }.each { |verb, rows| send_shared(verb, rows) }
+      send_rows(@lock.synchronize do
+        @ready.wait(@lock) while @pending.empty?
+        take
+      end)
+    end
+
+    # Sends the waiting outcomes in an idle slot's thread if they may carry a claim, which saves two thread switches per round.
+    # A sender has been woken for them too, so no outcome depends on this call.
+    def send_waiting
+      return unless @claimer.may_carry?
+      send_rows(rows = @lock.synchronize { take })
+      rows = nil
+    ensure
+      enqueue(rows.map(&:first)) if rows # an earlier handler has left something that killed or interrupted this thread
     end
 
     # Sends one job's outcome and retries until a node responds. If the cluster rejects the outcome as
@@ -68,18 +83,30 @@ module Kathikon
 
     private
 
-    # Takes at least one report from the queue. Returns a Hash from each verb to its [report, JSON text]
-    # pairs. A report that cannot share a request is sent alone.
+    # Wakes one sender for all waiting reports, because waking a thread costs more than a short job.
+    def enqueue(reports)
+      @lock.synchronize do
+        @ready.signal if @pending.empty?
+        @pending.concat(reports)
+      end
+    end
+
+    # Takes the reports for one request from the queue, and returns [report, JSON text] pairs. The text is nil if the report cannot
+    # share a request.
     def take
       rows, bytes = [], 0
-      ROWS_MAX.times do |position|
-        report = @pending.pop
-        Thread.pass if position.zero? # the claim for the freed slot goes first, because the next job waits for it
-        text = row_of(report)
-        text ? rows << [report, text] : send_alone(report)
-        break if @pending.empty? || (bytes += text.to_s.bytesize) >= BYTES_MAX
+      while rows.size < ROWS_MAX && bytes < BYTES_MAX && (report = @pending.shift)
+        rows << [report, text = row_of(report)]
+        bytes += text.to_s.bytesize
       end
-      rows.group_by { |report, _| report.verb }
+      @ready.signal unless @pending.empty?
+      rows
+    end
+
+    def send_rows(rows)
+      groups = rows.group_by { |report, text| report.verb if text }
+      groups.delete(nil)&.each { |report, _| send_alone(report) }
+      groups.each { |verb, shared| send_shared(verb, shared, may_carry: verb == "complete" && groups.one?) }
     end
 
     # Returns the report's row in a bulk request, or nil. A job's last progress must precede its outcome.
@@ -93,15 +120,32 @@ module Kathikon
     end
 
     # Sends a bulk request. A row that it does not confirm is sent alone, where its error is handled.
-    def send_shared(verb, rows)
-      responses = post_rows(verb, rows.map(&:last))
+    def send_shared(verb, rows, may_carry:)
+      texts = rows.map(&:last)
+      responses = (post_with_claim(texts) if may_carry && texts.sum(&:bytesize) < CARRY_BYTES) || post_rows(verb, texts)
       confirmed, others = rows.map(&:first).partition.with_index { |_, position| responses[position]&.key?("state") }
       @on_reported.call(confirmed.map(&:attempt).each { |attempt| attempt.reported = true })
       others.each { |report| send_alone(report) }
     end
 
+    # Sends completions with a claim, which only the first try carries. Returns their rows, or nil if no claim is due or the request fails.
+    def post_with_claim(texts)
+      response = @claimer.carry do |claim, give_back|
+        tries = 0
+        body = lambda do
+          give_back.call if (tries += 1) > 1
+          %({"jobs":[#{texts.join(",")}]#{%(,"claim":#{claim}) if tries == 1}})
+        end
+        @transport.call("POST", "/v1/jobs/complete", body, timeout: TIMEOUT)
+      end
+      response&.fetch("jobs")&.map(&:to_h)
+    rescue StandardError
+      nil
+    end
+
     # Doubles the timeout for each retry of an upload, which might otherwise never pass a narrow link.
     def post_rows(verb, texts)
+      Thread.pass # the claim for the freed slot goes first, because the next job waits for it
       timeout = nil
       retrying("#{texts.size} jobs", ->(error) { error.is_a?(Unavailable) || error.is_a?(OutcomeUnknown) }) do
         timeout = timeout && texts.sum(&:bytesize) > Transport::UPLOAD_BYTES ? [2 * timeout, UPLOAD_TIMEOUT_MAX].min : TIMEOUT

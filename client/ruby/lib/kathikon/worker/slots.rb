@@ -24,7 +24,7 @@ module Kathikon
       @around, @may_roll_back = worker.around || ->(_, &work) { work.call }, worker.around && !Task.adapter&.default_hook?(worker.around)
       @handlers, @limits = {}, {} # the threads and deadlines of the running handlers that have a time limit, by lease token
       @unknown, @groups, @hung, @shutdown_probe = {}, [], [], -> { pool.stopping }
-      @executors = Executors.new(size, -> { pool.claimer.wake }) { |attempt| work_on(attempt) }
+      @executors = Executors.new(size, -> { pool.claimer.wake }, -> { pool.reporter.send_waiting }) { |attempt| work_on(attempt) }
     end
 
     def free = @executors.free
