@@ -17,7 +17,7 @@ from .streams import Stream
 
 R = TypeVar("R")
 HEAD_MAX = 1 << 16
-USED_HEADER = re.compile(r"\n((?i:connection|content-length|content-type|kathikon-cluster|retry-after|transfer-encoding)):(.*)")
+USED_HEADER = re.compile(r"\n((?i:connection|content-length|content-type|kathikon-cluster|kathikon-direct|retry-after|transfer-encoding)):(.*)")
 # Matches a response from a node's binary client port, which starts with a length field of at most 1,024 (see
 # rpc/README.md).
 FRAME = re.compile(rb"(?s).[\0-\4]\0\0")
@@ -67,6 +67,10 @@ class Response(NamedTuple):
 
     def content(self) -> Any:
         return json.loads(self.body.decode("utf-8", "surrogatepass")) if self.kind().endswith("json") else self.body.decode("utf-8", "replace")
+
+    def invites(self) -> bool:
+        """Return whether the node is the leader, and has capacity for busy clients."""
+        return self.headers.get("kathikon-direct") == "true"
 
     def is_unserved(self) -> bool:
         """Return whether the status is 503 or 504, for the whole request or for a row of a bulk request."""

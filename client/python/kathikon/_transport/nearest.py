@@ -1,7 +1,7 @@
 """Latency-based node selection. Durations are in seconds.
 
 While a client is in use, it times its nodes in the background, and moves to a node that is twice as near. Clients that
-are equally far from all nodes stay spread over them.
+are equally far from all nodes stay spread over them. A busy client also searches for the leader.
 """
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from contextlib import closing, suppress
 from .._base.settings import Node, Settings
 from .connections import Blocking
 from .http1 import Request, now
+from .leader import Leader
 
 FIRST = 1.0  # a program that uses its client for less time sends no probes
 EVERY = 60.0  # the interval quadruples up to this time, because a survey can fail while a program starts
@@ -44,12 +45,27 @@ class Nearest:
             self._node, self._streak = at, self._streak + 1 if at == self._node else 1
             if self._streak > CONFIRMATIONS and self._streak % STRIDE != CONFIRMATIONS:
                 return
-            with suppress(RuntimeError):  # the interpreter is exiting, or has no thread to spare
-                threading.Thread(target=self._run, args=(settings, list(settings.nodes), at, move), name="kathikon survey", daemon=True).start()
+            _in_background(self._run, settings, list(settings.nodes), at, move)
 
     def _run(self, settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> None:
         if not _survey(settings, nodes, at, move):
             self._streak = 0
+
+
+def start_search(settings: Settings, home: int, leader: Leader) -> None:
+    """Look for a node that invites this client, in the background, and pass that node to `leader`."""
+    _in_background(_search, settings, list(settings.nodes), home, leader)
+
+
+def _in_background(function: Callable[..., None], *arguments: object) -> None:
+    with suppress(RuntimeError):  # the interpreter is exiting, or has no thread to spare
+        threading.Thread(target=function, args=arguments, name="kathikon survey", daemon=True).start()
+
+
+def _search(settings: Settings, nodes: list[Node], home: int, leader: Leader) -> None:
+    for at, node in enumerate(nodes):
+        if at != home and (took := _time(settings, node, must_invite=True)) < math.inf:
+            return leader.on_found(at, took, home, _time(settings, nodes[home]))
 
 
 def _survey(settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> bool:
@@ -64,13 +80,14 @@ def _survey(settings: Settings, nodes: list[Node], at: int, move: Callable[[int,
     return math.inf not in times
 
 
-def _time(settings: Settings, node: Node) -> float:
-    """Return a node's shortest response time on a separate connection, or infinity if the node is not ready."""
+def _time(settings: Settings, node: Node, must_invite: bool = False) -> float:
+    """Return a node's shortest response time on a separate connection, or infinity if the node is not ready or lacks a required invitation."""
     best = math.inf
     with closing(Blocking(settings)) as pool, suppress(Exception):
         for _ in range(PROBES):
             start = time.perf_counter()
-            if now(pool.send(node, Request("GET", "/readyz", settings.cluster.headers(), b"", PROBE_TIMEOUT))).status != 200:
+            response = now(pool.send(node, Request("GET", "/readyz", settings.cluster.headers(), b"", PROBE_TIMEOUT)))
+            if response.status != 200 or (must_invite and not response.invites()):
                 return math.inf
             best = min(best, time.perf_counter() - start)
         return best

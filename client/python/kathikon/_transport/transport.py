@@ -24,7 +24,8 @@ from .._base.pydantic_codec import codecs
 from .._base.settings import HTTP_PORT_OFFSET, Node, Settings
 from .connections import Blocking, Pool, Streams, patched_sleep
 from .http1 import Request, Response, Stale, Unanswered, Unreached, WrongPort, now
-from .nearest import Nearest
+from .leader import Leader
+from .nearest import Nearest, start_search
 from .resolver import confirm_rejection, may_have_several_addresses
 from .silence import Probes, Watch
 
@@ -196,11 +197,12 @@ def _check_keys(value: Any) -> None:
 class _Connections:
     """A transport's pools and probes in one process."""
 
-    def __init__(self, settings: Settings, sleep: Callable[[float], None]) -> None:
+    def __init__(self, settings: Settings, sleep: Callable[[float], None], rand: Callable[[], float]) -> None:
         self.blocking = Blocking(settings, sleep)
         self.loops: dict[asyncio.AbstractEventLoop, Streams] = {}
         self.probes = Probes(partial(_responds, self.blocking))
         self.nearest = Nearest()
+        self.leader = Leader(rand)
 
     def disown(self) -> None:
         """Close a child's copies of the blocking connections. Closing an async stream would remove it from the parent's loop."""
@@ -218,10 +220,10 @@ class Transport:
         rand: Callable[[], float] = random.random,
     ) -> None:
         self.settings = settings
-        self._local = ProcessLocal(partial(_Connections, settings, sleep), _Connections.disown)
+        self._local = ProcessLocal(partial(_Connections, settings, sleep, rand), _Connections.disown)
         self._clock = clock
         self._rand = rand
-        self._first = random.randrange(len(settings.nodes))  # the node to try first
+        self._first = random.randrange(len(settings.nodes))  # the home node, which a call tries first unless it uses the leader
         _transports.add(self)
 
     @property
@@ -273,12 +275,14 @@ class Transport:
         `body` is a JSON value, raw bytes, or a function that returns the bytes for each try. `wait` is the long-poll time,
         which does not count toward `timeout`.
         """
-        nodes, probes = self.settings.nodes, self._local.get().probes
+        nodes, local = self.settings.nodes, self._local.get()
         if not (wait or body is None or isinstance(body, bytes) or callable(body)):
             body, headers = to_json(body), {**JSON, **(headers or {})}
         start = self._clock()
         policy = RetryPolicy(len(nodes), start + wait + (self.settings.timeout if timeout is None else timeout), start + wait, self._rand)
-        first = at = self._first % len(nodes)
+        first = self._first % len(nodes)
+        at = local.leader.start(first, start) % len(nodes)
+        is_direct = at != first  # a try at the leader never changes the home
         delivery = delivery or Delivery()
         wrong: set[Node] = set()
         foreign: dict[Node, str] = {}  # the nodes that belong to another cluster, with that cluster's id
@@ -293,7 +297,7 @@ class Transport:
             held, response_timeout = policy.wait(moment), policy.response_timeout(moment)
             target, content = _with_times(method, path, query, content, response_timeout, held if wait else None)
             # An upload can delay the probes of its own node, so probes move it only once.
-            watch = Watch(probes, nodes, at, held > 0) if len(nodes) > 1 and not (upload and has_moved) else None
+            watch = Watch(local.probes, nodes, at, held > 0) if len(nodes) > 1 and not (upload and has_moved) else None
             retry_after = 0.0
             foreign.pop(nodes[at], None)
             token = self.settings.secret.headers()
@@ -315,7 +319,7 @@ class Transport:
                 failure = errors.Unavailable(f"{nodes[at]}: {error}{LOGIN_ADVICE if is_silent else ''}")
             else:
                 if response.status < 300:
-                    self._note_success(response, len(nodes), at, policy.failed > 0)
+                    self._note_success(local, response, len(nodes), at, is_direct, policy.failed > 0)
                     return response.content()
                 failure = rejection(response)
                 if failure.type == "cluster" and response.status == 421:
@@ -333,9 +337,13 @@ class Transport:
             if last_error is None or self._clock() - moment < held + response_timeout:  # prefer an earlier error to a timeout
                 last_error = failure
             has_moved |= watch is not None and watch.responsive is not None
-            failed, at = at, (at + 1) % len(nodes) if watch is None or watch.responsive is None else watch.responsive
-            self._move(failed, at)  # the next call resumes there, even if this call runs out of time
-            pause = policy.pause(self._clock(), retry_after)
+            local.leader.forget(at, moment := self._clock())
+            if is_direct:
+                at, is_direct, pause = self._first % len(nodes), False, 0.0 if moment < policy.until else None
+            else:
+                failed, at = at, (at + 1) % len(nodes) if watch is None or watch.responsive is None else watch.responsive
+                self._move(failed, at)  # the next call resumes there, even if this call runs out of time
+                pause = policy.pause(moment, retry_after)
             if pause is None:
                 if policy.failed >= len(nodes):  # the later nodes got little time, so the next call starts with one of them
                     self._first = (first + 1) % len(nodes)
@@ -345,14 +353,19 @@ class Transport:
             if pause:
                 await pool.pause(pause)
 
-    def _note_success(self, response: Response, nodes: int, at: int, has_failed_over: bool) -> None:
+    def _note_success(self, local: _Connections, response: Response, nodes: int, at: int, is_direct: bool, has_failed_over: bool) -> None:
         self.settings.cluster.id = response.headers.get("kathikon-cluster", self.settings.cluster.id)
         if response.is_unserved():
-            self._first = (at + 1) % nodes
+            local.leader.forget(at, self._clock())
+            if not is_direct:
+                self._first = (at + 1) % nodes
         elif has_failed_over:
             self._first = at
         elif nodes > 1:
-            self._local.get().nearest.on_success(self.settings, at, self._move)
+            home = self._first % nodes
+            local.nearest.on_success(self.settings, home, self._move)
+            if local.leader.on_response(at, response.invites(), self._clock()):
+                start_search(self.settings, home, local.leader)
 
     def _move(self, old: int, new: int) -> None:
         """Make later calls start at another node, unless the client has already left the old one."""

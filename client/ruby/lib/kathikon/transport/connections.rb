@@ -45,9 +45,10 @@ module Kathikon
     end
 
     # Returns whether the node passes a health check.
-    def passes?(path, headers = {})
+    def passes?(path, headers = {}, must_invite: false)
       OpenSSLLoader.finish if @node.tls
-      exchange(nil, serialize("GET", path, headers, nil), TryTimer.new(PROBE_TIMEOUT)).status == 200
+      response = exchange(nil, serialize("GET", path, headers, nil), TryTimer.new(PROBE_TIMEOUT))
+      response.status == 200 && (response.invites || !must_invite)
     rescue Unreached, Unanswered
       false
     end

@@ -13,6 +13,7 @@ module Kathikon
 
     attr_reader :head, :status, :cluster_id, :content_length, :chunked, :keep_alive
     attr_reader :from_node # whether the response has the API's content type; any other response comes from a proxy
+    attr_reader :invites # whether the node is the leader, and has capacity for busy clients
     attr_accessor :body, :address
 
     # Parses the values that the client reads from every response.
@@ -21,6 +22,7 @@ module Kathikon
       @head, @status = head, head.byteslice(9, 3).to_i
       @cluster_id = head[/\nKathikon-Cluster:[ \t]*([!-~]{1,64})/i, 1]
       @content_length = head[/\nContent-Length:[ \t]*(\d+)[ \t]*\r/i, 1]&.to_i
+      @invites = head.match?(/\nKathikon-Direct:[ \t]*true[ \t]*\r/i)
       @chunked = head.match?(/\nTransfer-Encoding:[^\r]*chunked/i)
       @keep_alive = head.start_with?("HTTP/1.1") && !head.match?(/\nConnection:[^\r]*close/i)
       type = status < 300 ? %r{\nContent-Type:[ \t]*application/json[; \r]}i : %r{\nContent-Type:[ \t]*application/problem\+json[; \r]}i

@@ -5,7 +5,7 @@ require_relative "connections"
 module Kathikon
   # Latency-based node selection. While a client is in use, it times its nodes in the background, and
   # moves to a node that is twice as near. Clients that are equally far from all nodes stay spread over
-  # them. All durations are in seconds.
+  # them. A busy client also searches for the leader. All durations are in seconds.
   class Nearest
     FIRST = 1.0 # a program that uses its client for less time sends no probes
     EVERY = 60.0 # the interval quadruples up to this time, because a survey can fail while a program starts
@@ -21,7 +21,7 @@ module Kathikon
 
     # Starts a survey if one is due.
     def note_success
-      return if @cluster.endpoints.one? || Kathikon.now < (@due_at ||= Kathikon.now + FIRST)
+      return if Kathikon.now < (@due_at ||= Kathikon.now + FIRST)
       @interval = [4 * @interval, EVERY].min
       @due_at = Kathikon.now + @interval
       current = @cluster.first
@@ -32,7 +32,21 @@ module Kathikon
       nil # the process is exiting or has too many threads
     end
 
+    # Looks for a node that invites this client, in the background, and passes that node to the cluster's Leader.
+    def start_search
+      Thread.new(@cluster.first) { |home| search(home) }
+    rescue ThreadError
+      nil
+    end
+
     private
+
+    def search(home)
+      (@cluster.endpoints - [home]).each do |other|
+        took = time(other, must_invite: true)
+        break @cluster.leader.found(other, took, home, time(home)) if took.finite?
+      end
+    end
 
     # Looks for a nearer node, and returns whether all probed nodes were ready.
     def survey(current)
@@ -45,12 +59,12 @@ module Kathikon
       times.values.all?(&:finite?)
     end
 
-    # Returns a node's shortest response time on a separate connection, or infinity if the node is not ready.
-    def time(endpoint)
+    # Returns a node's shortest response time on a separate connection, or infinity if the node is not ready or lacks a required invitation.
+    def time(endpoint, must_invite: false)
       separate = Endpoint.new(endpoint.node, @tls, @cluster)
       Array.new(PROBES) do
         began = Kathikon.now
-        return Float::INFINITY unless separate.passes?("/readyz", { "Kathikon-Cluster" => @cluster.id }.compact)
+        return Float::INFINITY unless separate.passes?("/readyz", { "Kathikon-Cluster" => @cluster.id }.compact, must_invite: must_invite)
         Kathikon.now - began
       end.min
     rescue StandardError # such as an unreadable certificate, which the client's own requests report

@@ -2,14 +2,15 @@
 
 require_relative "../base/tls"
 require_relative "connections"
+require_relative "leader"
 require_relative "nearest"
 
 module Kathikon
   # What a client knows about its cluster: the connections to the nodes, the node to try first, and
   # the cluster's id. A client shares this with its workers.
   class Cluster
-    attr_reader :endpoints, :nearest
-    # `first` is the Endpoint to try first. `id` is nil until a node has sent its Kathikon-Cluster header.
+    attr_reader :endpoints, :nearest, :leader
+    # `first` is the home, which a call tries first unless it uses the leader. `id` is nil until a node has sent its Kathikon-Cluster header.
     attr_accessor :first, :id
     attr_accessor :named_by_task # true if a task names this cluster's client
 
@@ -19,7 +20,7 @@ module Kathikon
     def initialize(nodes, tls_paths)
       tls = TLSFiles.new(tls_paths)
       @endpoints = nodes.uniq.map { |node| Endpoint.new(node, tls, self) }
-      @first, @nearest = @endpoints.sample, Nearest.new(self, tls)
+      @first, @nearest, @leader = @endpoints.sample, Nearest.new(self, tls), Leader.new
     end
 
     def shares_node?(other) = equal?(other) || @endpoints.map(&:node).intersect?(other.endpoints.map(&:node))
@@ -30,6 +31,19 @@ module Kathikon
     def same?(other) = shares_node?(other) || (@id && other.id ? @id == other.id : !@named_by_task && !other.named_by_task)
 
     def after(endpoint) = @endpoints[(@endpoints.index(endpoint) + 1) % @endpoints.size]
+
+    # Records a successful response, and starts the background probes that are due.
+    def note_success(endpoint, invites)
+      return if @endpoints.one?
+      @nearest.note_success
+      @nearest.start_search if @leader.note_response(endpoint, invites, Kathikon.now)
+    end
+
+    # Records a failed try, and returns the Endpoint to try next. A `direct` try at the leader never changes the home.
+    def note_failure(endpoint, direct, alternative = nil)
+      @leader.forget(endpoint, Kathikon.now)
+      direct ? @first : leave(endpoint, alternative)
+    end
 
     # Leaves a failed or distant `endpoint`, and returns the Endpoint to try next. Later calls start
     # there too, even if the failed call has no time left.

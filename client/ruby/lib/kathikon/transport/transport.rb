@@ -91,9 +91,10 @@ module Kathikon
     def call(method, path, body = nil, query: {}, headers: {}, timeout: settings.timeout, wait: 0.0)
       return Transport.recorder.call(method, path, body, *headers["Idempotency-Key"]) if Transport.recorder
       check_isolation(method, path)
-      cluster, failed, maybe_done, last_error, foreign, wait_until = settings.cluster, 0, false, nil, {}, Kathikon.now + wait
-      first = endpoint = cluster.first # other threads change `first` during this call
-      moved = changed_token = false
+      cluster, failed, maybe_done, last_error, foreign, began = settings.cluster, 0, false, nil, {}, Kathikon.now
+      first, wait_until = cluster.first, began + wait # other threads change `first` during this call
+      endpoint = cluster.leader.start(first, began)
+      direct, moved, changed_token = !endpoint.equal?(first), false, false
       while true # unlike `loop`, this needs no block, from which a return is slow
         began, retry_after, held = Kathikon.now, 0, [wait_until - Kathikon.now, 0.0].max
         content = content_of(body, held)
@@ -103,7 +104,7 @@ module Kathikon
           target, all_headers, text = encode(method, path, content, query, headers, held, try_timeout)
           response = endpoint.send_request(method, target, all_headers, text, timer)
           cluster.first = endpoint if response.status < 300 && failed.positive?
-          return accept(response, cluster, endpoint, maybe_done) if response.status < 300
+          return accept(response, cluster, endpoint, direct, maybe_done) if response.status < 300
           error, retry_after = error_for(response), response.retry_after
           foreign[endpoint] = endpoint.rejected_by(response) if error.type == "cluster"
           if response.status == 401 && !changed_token && token_replaced?(all_headers)
@@ -119,8 +120,10 @@ module Kathikon
           maybe_done ||= e.is_a?(Unanswered)
         end
         last_error = error if last_error.nil? || Kathikon.now - began < held + try_timeout # an earlier error is more useful than a timeout
-        endpoint, failed, moved = cluster.leave(endpoint, timer.alternative), failed + 1, moved || timer.alternative
-        pause = (cluster.follow(foreign) && foreign.clear) || timer.alternative ? 0 : pause(failed, retry_after)
+        endpoint, moved = cluster.note_failure(endpoint, direct, timer.alternative), moved || timer.alternative
+        failed += 1 unless direct
+        pause = (cluster.follow(foreign) && foreign.clear) || timer.alternative || direct ? 0 : pause(failed, retry_after)
+        direct = false
         next sleep(pause) if Kathikon.now + pause < wait_until + timeout
         cluster.first = cluster.after(first) if failed >= cluster.endpoints.size # the later nodes got little time in this call
         last_error = "#{last_error}#{UPLOAD_ADVICE}" if maybe_done && upload?(content)
@@ -137,15 +140,15 @@ module Kathikon
     # Returns the content of a successful response, and remembers where it came from. A node that
     # cannot reach a leader says so in the rows of a bulk response. The outcome of such a row is
     # unknown if an earlier try may have taken effect.
-    def accept(response, cluster, endpoint, maybe_done)
+    def accept(response, cluster, endpoint, direct, maybe_done)
       cluster.id, content = response.cluster_id || cluster.id, response.content
       unanswered = content.fetch("jobs", []).select { |row| RETRIED.include?(row["status"]) } if response.status == 207
       if unanswered&.any?
         unanswered.each { |row| row["status"] = 504 } if maybe_done
         endpoint.leave_address
-        cluster.leave(endpoint)
+        cluster.note_failure(endpoint, direct)
       else
-        cluster.nearest.note_success
+        cluster.note_success(endpoint, response.invites)
       end
       content
     end
