@@ -11,9 +11,17 @@ from proxy import HOSTS, IN_PLACE, Proxy, refusal
 
 REFUSALS = {"no leader": refusal(503, "urn:kathikon:unavailable", "no leader"), "full": IN_PLACE["memory"]}
 FAR_SECONDS = 0.8  # the response time of a distant node's readiness check
+# The response times of probes in rows about the leader. They dwarf a loaded machine's noise, and make every link near enough for a busy
+# client, but not twice as near as its home.
+HOME_SECONDS, AWAY_SECONDS = 0.3, 0.45
 PIECES = 20  # of a slow upload
 TIMEOUT_MAX_MS = 600_000  # the longest timeout that a node accepts
 SMALL_BYTES = 4096  # A smaller body is delayed as a whole, because its pieces would fall below the minimum upload rate.
+
+
+def with_invitation(response: bytes, invites: bool) -> bytes:
+    response = re.sub(rb"(?i)\r\nkathikon-direct:[^\r]*", b"", response)
+    return response.replace(b"\r\n", b"\r\nKathikon-Direct: true\r\n", 1) if invites else response
 
 
 class Link:
@@ -31,7 +39,16 @@ class Link:
         self.connections_max = 0  # the most that were open at once
         self.forgotten = set()
         self.uploads = set()  # the readers of the slow uploads, which block health checks
+        self.probe_seconds = self.request_seconds = 0  # the delays of a probe or health check, and of a request with a body
+        self.invites = None  # whether responses have the header Kathikon-Direct; None leaves that to the node
+        self.replays, self.replay = False, None  # whether the first response to a request with a body answers all later ones
         self.server = None
+
+    def be_home(self):
+        self.probe_seconds = HOME_SECONDS
+
+    def be_away(self):
+        self.probe_seconds = AWAY_SECONDS
 
     async def listen(self, port):
         self.server = await asyncio.start_server(self._accept, self.host, port)
@@ -66,8 +83,13 @@ class Link:
         self.seen["health checks"] += head.startswith(b"GET /healthz")
         self.seen["access tokens"] += b"Bearer " in head
         self.seen["long polls"] += b"wait_ms=" in head
+        self.seen["probes"] += head.startswith(b"GET /readyz")
+        self.seen["claims"] += head.startswith(b"POST /v1/jobs/claim")
+        self.seen["completions"] += bool(re.match(rb"POST /v1/jobs/(\w+/)?complete", head))
         if head.startswith(b"GET /readyz") and self.fault == "far":
             await asyncio.sleep(FAR_SECONDS)
+        if seconds := self.request_seconds if body else self.probe_seconds:
+            await asyncio.sleep(seconds)
         if body:
             self.requests.append((self, asyncio.current_task()))
         is_congested = not body and not all(upload.at_eof() for upload in self.uploads)
@@ -86,7 +108,11 @@ class Link:
             self.seen[f"page {re.findall(rb'(?:state|cursor)=[a-z0-9]+', head)}"] += 1
         for text in [text for text in self.before if text in body]:
             await self.before.pop(text)()
-        response = await self._forward(head, body)
+        response = (body and self.replay) or await self._forward(head, body)
+        if body and self.replays and response.startswith(b"HTTP/1.1 20"):
+            self.replay = response
+        if self.invites is not None:
+            response = with_invitation(response, self.invites)
         self.uploads.discard(client)
         self.seen["failed logins"] += response.startswith(b"HTTP/1.1 401")
         self.seen["rejections"] += response.startswith(b"HTTP/1.1 421")

@@ -11,7 +11,9 @@ import tempfile
 import time
 from pathlib import Path
 
+from busy_run import BusyRun, MovingRun
 from call_run import CallRun
+from leader_run import LeaderRun
 from management_run import ManagementRun
 from nodes import AT_ONCE, BUILD, HERE, ROOT, cluster, environment, held_level
 from pool_run import ClustersRun, PoolRun
@@ -19,7 +21,7 @@ from producer_run import ProducerRun
 from settings_run import SettingsRun
 from tester_run import TesterRun
 from token_run import TokenRun
-from worker_run import HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, RaisingRun, Run
+from worker_run import HOUR, HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, RaisingRun, Run
 
 PRODUCERS = {path.stem: path for path in (HERE / "producers").iterdir() if path.suffix in HOW}
 TESTERS = {path.stem: path for path in (HERE / "testers").iterdir() if path.suffix in HOW}
@@ -71,6 +73,8 @@ async def judge(node, runtime, row, folder, gate):
             run = TokenRun(node, runtime, row, folder, producer_command(runtime, folder))
         elif "settings" in row and "steps" in row:
             run = SettingsRun(node, runtime, row, folder, producer_command(runtime, folder))
+        elif "leader" in row:
+            run = LeaderRun(node, runtime, row, folder, producer_command(runtime, folder))
         elif "calls" in row:
             run = CallRun(node, runtime, row, folder, producer_command(runtime, folder))
         elif "steps" in row:
@@ -80,6 +84,8 @@ async def judge(node, runtime, row, folder, gate):
             run = TesterRun(runtime, row, folder, [*HOW[path.suffix], path if HOW[path.suffix] else folder / f"{runtime}-tester"])
         elif "pools" in row:
             run = (ClustersRun if "second" in row else PoolRun)(node, runtime, row, folder)
+        elif "busy" in row:
+            run = (MovingRun if "moves" in row else BusyRun)(node, runtime, row, folder)
         elif "raises" in row:
             run = RaisingRun(node, runtime, row, folder)
         elif "adds" in row:
@@ -97,6 +103,9 @@ def chosen_rows(names):
     rows = [row for file in ("producer_rows.json", "management_rows.json", "tester_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     rows += [{"pools": True, "only": list(PRODUCERS), **row} for row in json.loads((HERE / "pool_rows.json").read_text())]
     rows += [{"calls": True, **row} for row in json.loads((HERE / "call_rows.json").read_text())]
+    rows += [{"leader": True, "level": 10, "waits": True, **row} for row in json.loads((HERE / "leader_rows.json").read_text())]
+    rows += [{"busy": True, "only": list(PRODUCERS), "jobs": [], "backlog": [], "lease_ms": HOUR * 1000, **row}
+             for row in json.loads((HERE / "busy_rows.json").read_text())]
     unknown = set(names) - {row["name"] for row in rows}
     if unknown:
         sys.exit(f"no such row: {', '.join(sorted(unknown))}; there are: {', '.join(row['name'] for row in rows)}")

@@ -138,17 +138,20 @@ class Run:
         await asyncio.sleep(3)
         return story(await self.node.call("GET", f"/v1/jobs/{id}")) == ""
 
+    def urls(self, proxy: Proxy) -> list[str]:
+        return [f"http://{proxy.host}:{port}" for port in self.ports(proxy, proxy.http)]
+
+    def ports(self, proxy: Proxy, working: int) -> list[int]:
+        return [proxy.hung, working] if self.row.get("hung") else [working]
+
     def start(self, proxy):
         path = RUNTIMES[self.runtime]
         command = [*HOW[path.suffix], path if HOW[path.suffix] else self.folder.parent / path.stem]
-        ports = {"http": [proxy.http], "client": [proxy.client]}
-        if self.row.get("hung"):
-            ports = {name: [proxy.hung, *some] for name, some in ports.items()}
         env = environment(
             KATHIKON=BUILD / "kathikon",
             PATH=f"{BUILD}:{os.environ['PATH']}",  # libkathikon starts the CLI.
-            KATHIKON_URL=",".join(f"http://{proxy.host}:{port}" for port in ports["http"]),
-            KATHIKON_NODES=",".join(f"{proxy.host}:{port}" for port in ports["client"]),
+            KATHIKON_URL=",".join(self.urls(proxy)),
+            KATHIKON_NODES=",".join(f"{proxy.host}:{port}" for port in self.ports(proxy, proxy.client)),
             QUEUE=self.queue, STARTED=self.started, LOG=self.folder / "log", GRACE=self.row.get("grace", HOUR),
             **self.env,
             **({"EMBEDDED": 1} if self.row.get("embedded") else {}),
@@ -306,8 +309,9 @@ class Run:
             return "the proxy refused no request"
         if "sees" in self.row and self.row["sees"] not in proxy.seen:
             return f"the proxy saw no {self.row['sees']}"
-        if self.row.get("never") in proxy.seen:
-            return f"the proxy saw a {self.row['never']}"
+        never = self.row.get("never", [])
+        for event in proxy.seen.intersection([never] if isinstance(never, str) else never):
+            return f"the proxy saw a {event}"
         if "exit" in self.row:
             wanted = None if self.row["exit"] == "none" else self.row["exit"]
 

@@ -12,7 +12,7 @@ names =
            retry-past retry-far not-json large too-large occurrence fill grow grow-many fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
            step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect overdue
-           step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails throttles)a
+           step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails throttles counted)a
 
 for name <- names do
   defmodule name do
@@ -157,6 +157,7 @@ defmodule Handlers do
   end
 
   def perform(:"second-steps", job), do: perform(:steps, job)
+  def perform(:counted, job), do: with(:ok <- IO.puts("counted #{job.id}"), do: {:ok, "ok"})
   def perform(name, _job), do: perform(name)
 
   def perform(name) when name in [:ok, :first, :second, :twin], do: {:ok, "ok"}

@@ -292,6 +292,10 @@ func main() {
 		kathikon.NewTask[none, any](name, kathikon.Options{Queue: os.Getenv("QUEUE")}).Handle(worker, do, manner...)
 	}
 	handle("ok", returns("ok", nil))
+	handle("counted", func(ctx context.Context, _ none) (any, error) {
+		_, err := fmt.Println("counted", kathikon.Current(ctx).ID)
+		return "ok", err
+	})
 	handle("nothing", returns(nil, nil))
 	handle("collect", collect)
 	handleMistakes(worker, os.Getenv("QUEUE"))

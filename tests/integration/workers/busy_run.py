@@ -1,0 +1,185 @@
+"""Runs one row of busy_rows.json: a worker that gets jobs for as long as a step waits for something. See README.md."""
+import asyncio
+import contextlib
+import math
+import re
+import subprocess
+from collections import Counter
+from collections.abc import Awaitable, Callable
+
+from links import Link
+from nodes import ELECTION_MS, FACTOR, PATIENCE, Node, cluster, reserve_port, within
+from proxy import Proxy
+from worker_run import HOUR, BacklogRun, is_runnable
+
+REFILL = 60  # jobs
+OVERTAKING = 30  # completions; far more than a worker can hold without a free sender
+WINDOW_JOBS = 40  # over which log entries are counted
+LINK_SECONDS = 0.01  # the delay of each request, which keeps a busy worker cheap
+
+
+class BusyRun(BacklogRun):
+    """A loaded machine can make any claim too slow for carrying, so the steps wait for an event instead of counting on it."""
+
+    async def store(self, names: list[str]) -> None:
+        jobs = [{"worker": name, "queue": self.queue, "args_text": "{}", "lease_ms": HOUR * 1000} for name in names]
+        await self.node.call("POST", "/v1/jobs/enqueue", {"jobs": jobs})
+
+    async def counts(self) -> dict[str, int]:
+        return (await self.node.call("GET", f"/v1/queues/{self.queue}"))["counts"]
+
+    def runs(self) -> Counter[bytes]:
+        """Returns how often the `counted` handler has run for each job."""
+        return Counter(re.findall(rb"counted (\w+)\n", (self.folder / "log").read_bytes()))
+
+    async def feed_until(self, condition: Callable[[], Awaitable[object]], fault: str) -> None:
+        async def is_true() -> bool:
+            if await condition():
+                return True
+            if (await self.counts())["available"] < REFILL // 2:
+                await self.store(["counted"] * REFILL)
+            return False
+
+        if not await within(PATIENCE, is_true):
+            raise AssertionError(fault)
+
+    async def takes_few_entries(self, share: float) -> None:
+        first, best = await self.node.call("GET", "/v1/cluster"), math.inf
+
+        async def has_good_window() -> bool:
+            nonlocal first, best
+            last = await self.node.call("GET", "/v1/cluster")
+            if (jobs := last["completed_total"] - first["completed_total"]) >= WINDOW_JOBS:
+                first, best = last, min(best, (last["applied_index"] - first["applied_index"]) / jobs)
+            return best <= share
+
+        with contextlib.suppress(AssertionError):
+            await self.feed_until(has_good_window, "")
+        if best > share:
+            raise AssertionError(f"a job takes at least {best:.2f} log entries")
+
+    async def step(self, step, worker: subprocess.Popen[bytes], proxy: Proxy) -> None:
+        samples = []
+
+        async def has_seen() -> bool:
+            return step[1] in proxy.seen
+
+        async def are_spent() -> bool:
+            return not any(rule.get("times") for rule in proxy.rules)
+
+        async def have_overtaken() -> bool:
+            return any(proxy.completions >= before + OVERTAKING for before in proxy.hung_carriers.values())
+
+        async def has_drained() -> bool:
+            return not await self.fault_of_counts({"executing": step[1]})
+
+        async def is_polling() -> bool:
+            return proxy.audit.is_polling
+
+        async def rests() -> bool:
+            samples.append(None if proxy.completing or is_runnable(worker.pid) else proxy.completions)
+            return samples[-4:] == [proxy.completions] * 4
+
+        match step:
+            case ["sees", what]:
+                await self.feed_until(has_seen, f"the proxy saw no {what}")
+            case "rules are spent":
+                await self.feed_until(are_spent, "the worker sends too few matching requests")
+            case "completions overtake":
+                await self.feed_until(have_overtaken, "a stalled request with a claim holds back the worker")
+            case ["apply", rule]:
+                proxy.rules.append(dict(rule))
+            case ["entries", share]:
+                await self.takes_few_entries(share)
+            case ["store", *names]:
+                await self.store(names)
+            case ["drains to", count]:
+                if not await within(PATIENCE, has_drained):
+                    raise AssertionError(await self.fault_of_counts({"executing": count}))
+            case "polls":
+                if not await within(PATIENCE, is_polling):
+                    raise AssertionError("the idle worker sends no long poll")
+            case "rests":
+                if not await within(PATIENCE, rests):
+                    raise AssertionError("the worker never rests")
+            case "exits":
+                await asyncio.to_thread(worker.wait, PATIENCE * FACTOR)
+            case "finished jobs are completed":
+                if (finished := len(self.runs())) != (completed := (await self.counts())["completed"]):
+                    raise AssertionError(f"{finished} jobs have finished, but {completed} are completed")
+            case _:
+                await super().step(step, worker, proxy)
+
+    async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
+        fault = await super().fault_of_rest(proxy, worker)
+        repeated = sum(count > 1 for count in self.runs().values())
+        return fault or (f"{repeated} jobs ran more than once" if repeated else "")
+
+    async def play(self) -> str:
+        if not any(step[0] == "entries" for step in self.row.get("then", [])):
+            return await super().play()
+        async with cluster(1, self.folder) as [self.node]:
+            return await super().play()
+
+
+class MovingRun(BusyRun):
+    """A row with three nodes. The worker's first link leads to a follower, and its other link to the leader."""
+
+    def __init__(self, *arguments) -> None:
+        super().__init__(*arguments)
+        self.nodes: list[Node] = []
+        self.links: list[Link] = []  # with the home first, once that is known
+        self.port = 0
+
+    def urls(self, proxy: Proxy) -> list[str]:
+        return [f"http://{link.host}:{self.port}" for link in self.links]
+
+    async def connect_links(self) -> None:
+        """Looks up the leader, which can change on a loaded machine."""
+        leader = (await self.node.call("GET", "/v1/cluster"))["groups"][0]["leader"]
+        self.links[0].node, *_, self.links[1].node = sorted(self.nodes, key=lambda node: node.server.id == leader)
+
+    async def completes_at(self, link: Link, count: int) -> bool:
+        """Runs one job, and returns whether the link has got that many completion requests."""
+        await self.store(["counted"])
+        await asyncio.sleep(0.4)
+        return link.seen["completions"] >= count
+
+    async def step(self, step, worker: subprocess.Popen[bytes], proxy: Proxy) -> None:
+        async def has_claimed() -> bool:
+            return any(link.seen["claims"] for link in self.links)
+
+        async def has_moved() -> bool:
+            await self.connect_links()
+            return self.links[1].seen["completions"] >= OVERTAKING
+
+        match step:
+            case "starts at a follower":
+                await within(PATIENCE, has_claimed)
+                self.links.sort(key=lambda link: not link.seen["claims"])
+                self.links[0].be_home()
+                await self.connect_links()
+            case "stays at home":
+                await within(PATIENCE, lambda: self.completes_at(self.links[0], 5))
+                if self.links[1].seen["claims"] or self.links[1].seen["completions"]:
+                    raise AssertionError("the idle worker uses the leader")
+            case "moves to the leader":
+                await self.feed_until(has_moved, "the busy worker stays with a follower")
+            case "goes home":
+                self.links[0].seen.clear()
+                if not await within(PATIENCE, lambda: self.completes_at(self.links[0], 2)):
+                    raise AssertionError("the idle worker stays with the leader")
+            case _:
+                await super().step(step, worker, proxy)
+
+    async def play(self) -> str:
+        async with contextlib.AsyncExitStack() as cleanup:
+            self.nodes = await cleanup.enter_async_context(cluster(3, self.folder, election_timeout=ELECTION_MS))
+            self.node, self.port = self.nodes[1], cleanup.enter_context(reserve_port()).getsockname()[1]
+            self.links = [Link(self.node, [], 0) for _ in range(2)]
+            for link in self.links:
+                link.be_away()
+                link.request_seconds = LINK_SECONDS
+                await link.listen(self.port)
+                cleanup.callback(link.close)
+            return await super().play()
