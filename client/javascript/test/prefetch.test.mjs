@@ -15,6 +15,12 @@ async function begin(t, options, handler, respond = () => undefined) {
   const run = {claimed: 0, claims: [], outcomes: [], started: [], warnings: [], passMs: (ms) => (time[1] += ms * 1e6)};
   run.gate = new Promise((resolve) => (run.go = resolve));
   const newJob = () => ({id: String((run.claimed += 1)), token: String(run.claimed), worker: "w", lease_ms: 3600000, attempt: 1});
+  const leased = new Map(); // by claim number, so that a repeat gets the same jobs
+  const serve = (claim) => {
+    run.claims.push(claim);
+    if (!leased.has(claim.number)) leased.set(claim.number, Array.from({length: claim.count + (claim.prefetch || 0)}, newJob));
+    return {jobs: leased.get(claim.number)};
+  };
   t.after(() => {
     run.go();
     return run.worker.end();
@@ -23,14 +29,11 @@ async function begin(t, options, handler, respond = () => undefined) {
     const {path, body} = request;
     const replaced = await respond(request);
     if (replaced) return replaced;
-    if (path === "/v1/jobs/claim") {
-      run.claims.push(body);
-      return [200, {jobs: Array.from({length: body.count + (body.prefetch || 0)}, newJob)}];
-    }
+    if (path === "/v1/jobs/claim") return [200, serve(body)];
     if (!path.startsWith("/v1/jobs/")) return [200, {number: 1}];
     const rows = body.jobs || [{id: path.split("/")[3]}];
     run.outcomes.push(...rows.map(({id}) => [id, path.split("/").pop()]));
-    return [200, {jobs: rows.map(({id}) => ({id}))}];
+    return [200, {jobs: rows.map(({id}) => ({id})), claim: body.claim && serve(body.claim)}];
   });
   const log = (text, level) => level === "info" || run.warnings.push(text);
   run.worker = new Worker({client: clientOf(t, [run.node]), graceMs: Infinity, log, ...options});
@@ -72,13 +75,15 @@ test("prefetching respects its limit and the concurrency, and a shutdown release
 });
 
 test("a shutdown fetches and releases the jobs of a prefetching claim that it interrupts", async (t) => {
-  const isInterrupted = ({body}) => body.prefetch && body.number === 9;
-  let sent = 0;
-  const run = await begin(t, {concurrency: 1, prefetch: 20}, () => undefined, (request) => isInterrupted(request) && (sent += 1) === 1 && never);
-  await until(() => sent === 1);
-  const {claimed, worker} = run;
-  const [pool] = worker.engine.pools;
-  pool.claimer.stop();
+  const isInterrupted = ({body: {claim, ...own}}) => (claim || own).prefetch && (claim || own).number === 9;
+  let [sent, claimed] = [0, Infinity];
+  const run = await begin(t, {concurrency: 1, prefetch: 20}, () => undefined, (request) => {
+    if (!isInterrupted(request) || (sent += 1) > 1) return undefined;
+    claimed = run.claimed;
+    pool.claimer.stop();
+    return request.body.claim ? [200, {jobs: request.body.jobs}] : never;
+  });
+  const [pool] = run.worker.engine.pools;
   await until(() => run.claimed > claimed && pool.leases.held.size === 0 && pool.claimer.claims.open.length === 0);
   const fetched = Array.from({length: run.claimed - claimed}, (nothing, i) => String(claimed + i + 1));
   assert.deepEqual([idsWith(run, "release").filter((id) => id > claimed), run.claims.at(-1).number, sent], [fetched, 9, 2]);

@@ -1,5 +1,6 @@
 // Request coalescing: concurrent calls share one bulk request. A call is sent in the same iteration of the event loop,
 // unless two requests are already in flight.
+import {Buffer} from "node:buffer";
 import {setImmediate} from "node:timers/promises"; // unlike the global function, a test's fake timers leave this one alone
 import {unlessAborted} from "../base/sleep.js";
 
@@ -9,9 +10,18 @@ const holdMsMax = 50;
 const rowsMax = 256;
 const splitMin = 64; // a burst of this many calls takes two requests, so that this process and the node work at the same time
 const lengthMax = 1 << 20; // in UTF-16 code units, so at most 3 MiB; a node accepts 4 MiB
+const carrierBytesMax = 1 << 14; // a larger request would delay a claim, so it carries none
+
+/**
+ * @typedef {object} CarriedClaim A claim that shares the first try of a request.
+ * @property {string} text The claim as JSON.
+ * @property {(response?: {jobs: any[], bytes: number}) => void} settle Receives the claimed jobs, or nothing after a failure. Only its
+ *   first call counts.
+ */
 
 const isRetryable = (row) => row.status === 503 || row.status === 504;
 const isWanted = ({signal}) => !signal || !signal.aborted;
+const isSmall = (calls) => calls.reduce((sum, {text}) => sum + Buffer.byteLength(text), 0) < carrierBytesMax;
 
 // Returns a signal that aborts once the signals of all calls have aborted, and a function that removes its listeners.
 function signalOfAll(calls) {
@@ -25,8 +35,10 @@ function signalOfAll(calls) {
 
 export class Coalescer {
   // `path` is a bulk route, whose request and response both have one row per job in `jobs`.
-  constructor(transport, path) {
-    Object.assign(this, {transport, path, waiting: [], flights: 0, isScheduled: false, timer: null});
+  // takeClaim(): returns a CarriedClaim for the request that leaves now, or null.
+  constructor(transport, path, takeClaim = null) {
+    Object.assign(this, {transport, path, takeClaim, waiting: [], flights: 0, isScheduled: false, timer: null});
+    this.isCarrying = false; // only one request carries a claim, so that downloads cannot hold back other rows
   }
 
   // Sends a row, given as JSON text. If no other row is ready, calls `alone()` instead, which must use the route for a
@@ -76,22 +88,28 @@ export class Coalescer {
   async _fly(calls) {
     this.flights += 1;
     const [{alone, resolve, reject}] = calls;
-    await (calls.length === 1 ? alone().then((row) => resolve({row}), reject) : this._sendRows(calls));
+    const claim = this.takeClaim && !this.isCarrying && isSmall(calls) ? this.takeClaim() : null;
+    if (claim) this.isCarrying = true;
+    await (calls.length === 1 && !claim ? alone().then((row) => resolve({row}), reject) : this._sendRows(calls, claim));
+    if (claim) this.isCarrying = false;
     this.flights -= 1;
     this._schedule();
   }
 
   // Sends the calls in one request. A retry has only the rows without a final response, because a row that the cluster
   // has rejected must not be stored after all. For the same reason, it leaves out aborted calls.
-  async _sendRows(calls) {
+  async _sendRows(calls, claim) {
     let open = calls;
+    let tries = 0;
     const body = () => {
       open = open.filter(isWanted);
-      return `{"jobs":[${open.map(({text}) => text).join()}]}`;
+      if (++tries > 1) claim?.settle();
+      return `{"jobs":[${open.map(({text}) => text).join()}]${claim && tries === 1 ? `,"claim":${claim.text}` : ""}}`;
     };
-    const inspect = ({jobs: rows}) => {
+    const inspect = ({jobs: rows, claim: claimed}, bytes) => {
       if (!Array.isArray(rows) || rows.length !== open.length) throw new Error(`the response to ${this.path} does not have one row per job`);
       open.forEach(({resolve}, i) => isRetryable(rows[i]) || resolve({row: rows[i]}));
+      claim?.settle(claimed?.jobs && {jobs: claimed.jobs, bytes});
       open = open.filter((call, i) => isRetryable(rows[i]));
       return rows.find(({status}) => status === 504) || rows.find(isRetryable);
     };
@@ -102,6 +120,7 @@ export class Coalescer {
     } catch (error) {
       for (const {resolve} of open) resolve({error, effect});
     }
+    claim?.settle();
     release();
   }
 }

@@ -1,17 +1,30 @@
 // Sends a pool's claims: their sizes, poll times and retries.
 import {setImmediate} from "node:timers/promises";
 import {now} from "../base/clock.js";
+import {textOf} from "../base/json.js";
 import {KathikonError, Stopped} from "../errors.js";
 import {Claims} from "./claims.js";
 import {nameOf} from "./plan.js";
 import {Prefetch} from "./prefetch.js";
 
-/** @typedef {{number: number, count: number, prefetch: number, isExtra: boolean, isOverdue?: boolean, asText?: boolean}} Claim */
+/** @typedef {{jobs: {lease_ms: number}[], bytes: number, sent: number}} Response `sent` is the time of the last try. */
+/**
+ * @typedef {object} Claim
+ * @property {number} number
+ * @property {number} count
+ * @property {number} prefetch
+ * @property {boolean} isExtra Another claim was open when this one began.
+ * @property {{abort: (reason: Error) => void}} [request]
+ * @property {boolean} [isOverdue]
+ * @property {boolean} [asText]
+ * @property {boolean} [wasCarried] Completions have carried its first try.
+ */
 
 const waitMs = 2000; // a claim's long-poll time, kept short so that a lost claim costs little
 const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
 const extraWaitMs = 500; // the long-poll time while other claims are open, because a node limits its long polls
 const overdueMs = 300; // a response that is this late may be lost, so a heartbeat then lists and renews the claim's jobs
+const promptMs = 100; // after a claim was filled this quickly, completions may carry the next one
 const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
 const reopenMs = 100; // the delay before an expired session is replaced
 const claimMax = 1000; // the cluster's limit on the jobs in one claim
@@ -31,6 +44,7 @@ export class Claimer {
     this.prefetch = new Prefetch(prefetch, concurrency, pool.slots.giveBack.bind(pool.slots));
     this.waitMs = busyWaitMs;
     this.waitMsMax = waitMs; // at most half of the shortest lease so far, because a lease is counted from the start of its poll
+    this.isPrompt = false; // the latest claim was filled within promptMs
     this.quiet = false;
   }
 
@@ -84,21 +98,49 @@ export class Claimer {
     await pool.until(() => pool.over || pool.rejection || !pool.session || this._canClaim());
     if (!pool.session) await pool.until(() => pool.over, reopenMs);
     if (pool.leases.held.size > 0) await setImmediate(); // jobs that finish in this iteration of the event loop share the claim
-    while (this._canClaim()) {
-      const free = Math.min(this._free, this._room);
-      const claim = this.claims.begin(free, Math.min(this.prefetch.wanted, this._room - free));
-      pool.repeat(() => this._claim(claim), () => this.claims.open.includes(claim));
-    }
+    while (this._canClaim()) this._pursue(this._begin());
   }
 
-  /** Sends a claim once. A retry reuses the sequence number, count and slots, so jobs from a lost response are redelivered. */
-  async _claim(/** @type {Claim} */ claim) {
+  /** @returns {import("../transport/coalescer.js").CarriedClaim?} A due claim for the completions that leave now. */
+  takeClaim() {
+    if (!this.isPrompt || !this._canClaim()) return null;
+    const [claim, sent] = [this._begin(), now()];
+    /** @type {(response?: {jobs: any[], bytes: number}) => void} */ let settle = () => undefined;
+    const carried = new Promise((resolve) => (settle = resolve));
+    const abort = () => settle(); // the completions continue, and the claim is repeated on its own route
+    const overdue = setTimeout(abort, overdueMs);
+    Object.assign(claim, {request: {abort}, wasCarried: true});
+    carried.then((response) => {
+      clearTimeout(overdue);
+      this.isPrompt = false;
+      this._pursue(claim, response && {...response, sent});
+    });
+    return {text: textOf(this._bodyOf(claim)), settle};
+  }
+
+  /** @returns {Claim} */
+  _begin() {
+    const free = Math.min(this._free, this._room);
+    return this.claims.begin(free, Math.min(this.prefetch.wanted, this._room - free));
+  }
+
+  _bodyOf(/** @type {Claim} */ {number, count, prefetch}) {
+    return {queues: this.queues, count, prefetch: prefetch || undefined, session: this.pool.session, number};
+  }
+
+  /** Sends a claim until it has a response. A retry reuses the number, count and slots, so jobs from a lost response are redelivered. */
+  _pursue(/** @type {Claim} */ claim, /** @type {Response=} */ carried) {
+    this.pool.repeat(async () => this._receive(claim, carried || (await this._request(claim))), () => this.claims.open.includes(claim));
+  }
+
+  /** Closes a claim and starts its jobs, if there is a response. */
+  _receive(/** @type {Claim} */ claim, /** @type {Response?} */ response) {
     const {pool, prefetch} = this;
-    const response = await this._request(claim);
     pool.wake();
     if (!response || !this.claims.open.includes(claim)) return;
     const {jobs, bytes, sent} = response;
     pool.rejectedAt = 0;
+    this.isPrompt = jobs.length >= Math.max(claim.count, 1) && now() < sent + promptMs;
     this.waitMs = jobs.length > 0 ? busyWaitMs : waitMs;
     prefetch.noteClaim(claim, jobs.length, bytes);
     this.claims.finish(claim, jobs.length, prefetch.isAmple);
@@ -113,14 +155,14 @@ export class Claimer {
     this.startPrefetched();
   }
 
-  /** @returns {Promise<{jobs: {lease_ms: number}[], bytes: number, sent: number} | null>} The jobs and the time of the last try, or null to retry. */
+  /** @returns {Promise<Response?>} The response on the claim route, or null to retry. */
   async _request(/** @type {Claim} */ claim) {
     const {pool} = this;
     const {transport} = pool.client;
-    const {number, count, prefetch} = claim;
-    const body = {queues: this.queues, count, prefetch: prefetch || undefined, session: pool.session, number};
+    const body = this._bodyOf(claim);
     const pollMs = claim.isExtra ? extraWaitMs : Math.min(this.waitMs, this.waitMsMax);
-    const times = {waitMs: this.quiet || count === 0 ? 0 : pollMs, timeoutMs: transport.settings.nodes.length > 1 ? 2 * hungMs : hungMs};
+    const mayWait = !this.quiet && claim.count > 0 && !claim.wasCarried; // without a wait, a repeat leaves a silent node sooner
+    const times = {waitMs: mayWait ? pollMs : 0, timeoutMs: transport.settings.nodes.length > 1 ? 2 * hungMs : hungMs};
     if (claim.isOverdue) times.timeoutMs *= 2; // all nodes may be slow
     const {signal} = Object.assign(claim, {request: new AbortController(), isOverdue: false}).request;
     const overdue = setTimeout(() => pool.tell({beat: (claim.isOverdue = true)}), times.waitMs + overdueMs);

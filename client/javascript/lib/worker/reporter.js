@@ -1,4 +1,5 @@
-// Reports the outcomes of jobs. Completions and releases that are ready at the same time share a request.
+// Reports the outcomes of jobs. Completions and releases that are ready at the same time share a request, and completions can
+// carry the next claim.
 import {textOf} from "../base/json.js";
 import {Invalid, Refused, isTransient} from "../errors.js";
 import {afterRejection} from "../handler/outcome.js";
@@ -10,10 +11,13 @@ const largeLength = 4096;
 const largeRetriesMax = 4;
 
 export class Reporter {
-  // `pool` provides `over`, until() and warn().
+  // `pool` provides `over`, `claimer`, until() and warn().
   constructor(transport, pool) {
     Object.assign(this, {transport, pool, turns: Array(largeRetriesMax).fill(Promise.resolve())});
-    this.coalescers = {complete: new Coalescer(transport, "/v1/jobs/complete"), release: new Coalescer(transport, "/v1/jobs/release")};
+    this.coalescers = {
+      complete: new Coalescer(transport, "/v1/jobs/complete", () => pool.claimer.takeClaim()),
+      release: new Coalescer(transport, "/v1/jobs/release"),
+    };
   }
 
   // Reports an outcome, retrying until a node responds. Returns the stored outcome and the job's new state as
