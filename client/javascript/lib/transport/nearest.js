@@ -1,6 +1,7 @@
 // Latency-based node selection. While a client is in use, it times its nodes in the background, and moves to a node that
-// is twice as near. Clients that are equally far from all nodes stay spread over them.
+// is twice as near. Clients that are equally far from all nodes stay spread over them. The same probes find the leader.
 import {Endpoint} from "./connections.js";
+import {invites} from "./leader.js";
 
 const firstMs = 1000; // a program that uses its client for less time sends no probes
 const everyMs = 60000; // the interval quadruples up to this time, because a survey can fail while a program starts
@@ -18,7 +19,7 @@ export class Nearest {
     this.streak = 0; // the intervals since the client changed its node or a node failed a survey
   }
 
-  // Starts a survey if one is due. `at` is the index of the endpoint that has just served a request.
+  // Starts a survey if one is due. `at` is the index of the client's home endpoint.
   noteSuccess(at, now) {
     if (this.dueAt === null) this.dueAt = now + firstMs;
     if (now < this.dueAt) return;
@@ -29,6 +30,12 @@ export class Nearest {
     if (this.streak > confirmations && this.streak % stride !== confirmations) return;
     this.survey = this.survey || new AbortController();
     this._survey(at, this.survey.signal).catch(() => (this.streak = 0)); // the client keeps its node
+  }
+
+  // Looks in the background for another endpoint that invites this client, and reports it to `leader`.
+  search(home, leader) {
+    this.survey = this.survey || new AbortController();
+    this._search(home, leader, this.survey.signal).catch(() => undefined); // the client stays at home
   }
 
   close() {
@@ -47,18 +54,28 @@ export class Nearest {
     if (2 * best < own && 2 * best < (await this._time(current, signal))) this.move(at, times.indexOf(best));
   }
 
-  // Returns a node's shortest response time on a separate connection, or Infinity if the node is not ready.
-  async _time({node, certificates, knowsCluster}, signal) {
+  async _search(home, leader, signal) {
+    for (const [at, endpoint] of this.endpoints.entries()) {
+      const ms = at === home ? Infinity : await this._time(endpoint, signal, invites);
+      if (ms === Infinity) continue;
+      leader.noteFound(at, ms, await this._time(this.endpoints[home], signal));
+      return;
+    }
+  }
+
+  // Returns a node's shortest response time on a separate connection, or Infinity if the node is not ready or its reply is not wanted.
+  async _time({node, certificates, knowsCluster}, signal, isWanted = () => true) {
     const endpoint = new Endpoint(node, certificates, knowsCluster);
     let best = Infinity;
     try {
       for (let i = 0; i < probes; i++) {
         const start = performance.now();
-        const {status} = await endpoint.send({method: "GET", target: "/readyz", headers: this.headers()}, {ms: probeMs, isBackground: true}, signal);
-        if (status !== 200) {
+        const reply = await endpoint.send({method: "GET", target: "/readyz", headers: this.headers()}, {ms: probeMs, isBackground: true}, signal);
+        if (reply.status !== 200) {
           this.streak = 0;
           return Infinity;
         }
+        if (!isWanted(reply)) return Infinity;
         best = Math.min(best, performance.now() - start);
       }
       return best;
