@@ -14,7 +14,7 @@ import {callHandler} from "../lib/worker/slots.js";
 // Returns a running job whose node responds with `respond(request)`, and that node's requests.
 async function attemptOf(t, respond) {
   const node = await fakeNode(t, respond);
-  const lease = new Lease({id: "a", token: "7"}, {client: clientOf(t, [node]), logJob: () => undefined});
+  const lease = new Lease({id: "a", token: "7"}, {client: clientOf(t, [node]), log: () => undefined});
   return {lease, job: lease.toAttempt(), requests: node.requests};
 }
 

@@ -2,6 +2,7 @@
 import process from "node:process";
 import {Invalid} from "../errors.js";
 import {checkNames, wrongType} from "./options.js";
+import {safely} from "./safely.js";
 import {authHeader, secretOf} from "./secret.js";
 import {shared} from "./shared.js";
 import {cleanSetting, variable} from "./text.js";
@@ -26,13 +27,8 @@ export function parseUrl(text, port = clientPort + httpPortOffset) {
   if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
   return parts.map((part) => {
     const bare = !part.includes("://");
-    let url;
-    try {
-      url = new URL(bare ? `http://${part}` : part);
-    } catch {
-      url = null;
-    }
-    const tls = Boolean(url) && url.protocol === "https:";
+    const url = safely(() => new URL(bare ? `http://${part}` : part), () => null);
+    const tls = url?.protocol === "https:";
     if (!url || !(tls || url.protocol === "http:") || url.pathname !== "/" || url.search || url.username) {
       const shown = part.slice(part.lastIndexOf("@") + 1); // Keeps a password out of the message.
       throw new Invalid(`${shown} is not a valid node address (example: http://queue1:7680)`, {field: "url"});

@@ -9,7 +9,7 @@ import {Stopped} from "../errors.js";
 import {clusterOf} from "../transport/routing.js";
 import {Checkpoint, clusterStore, saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
 import {isOrdinaryFailure, withoutRetry} from "./outcome.js";
-import {before, paged} from "./results.js";
+import {pageAt, paged} from "./results.js";
 import {Transaction, snoozeLoop} from "./transactions.js";
 
 const progressMs = 500; // minimum interval between progress reports
@@ -41,7 +41,7 @@ const getters = {
 export const leaseOf = (attempt) => attempt[leaseKey];
 
 export class Lease {
-  // `claimed` is the job in the claim's response. `pool` provides `client`, `stopping`, log(), logJob() and warn().
+  // `claimed` is the job in the claim's response. `pool` provides `client`, `stopping`, log() and warn().
   constructor(claimed, pool) {
     this.claimed = claimed;
     this.pool = pool;
@@ -120,7 +120,7 @@ export class Lease {
       if (!this.stopped || (isCleanup && this.mayCleanUp && !this.ended && !this.pool.over)) return;
       const advice = this.mayCleanUp ? ". If the step cleans up after a cancellation, pass {cleanup: true}" : "";
       const why = `the handler was asked to stop (${this.stopped.message})${advice}`;
-      this.pool.logJob(`kathikon: job ${this.id} (${this.claimed.worker}): step "${name}" did not run, because ${why}`, "warning");
+      this.pool.log(`kathikon: job ${this.id} (${this.claimed.worker}): step "${name}" did not run, because ${why}`, "warning");
       throw this.see(this.stopped);
     };
     this.saved = this.saved || new Checkpoint(clusterStore(this.pool.client.transport, this), admit, this._warn.bind(this));
@@ -202,7 +202,7 @@ export class Lease {
 
   // Fetches a page of upstream results. This use of the signal is the package's, so it counts only if it throws the stop.
   fetchBefore(cursor) {
-    return runningSteps.run([], () => before(this.pool.client.transport, this.id, cursor, this.signal)).catch((error) => {
+    return runningSteps.run([], () => pageAt(this.pool.client.transport, `/v1/jobs/${this.id}/before`, cursor, this.signal)).catch((error) => {
       throw error === this.stopped ? this.see(error) : error;
     });
   }

@@ -88,9 +88,8 @@ export function delayed(outcome, backoff) {
 }
 
 // Returns the outcome with a failure made permanent.
-export function withoutRetry(outcome) {
-  const [verb, fields] = outcome || [];
-  return verb === "fail" && !fields.confirm_cancel ? [verb, {reason: fields.reason, permanent: true}] : outcome;
+export function withoutRetry([verb, fields]) {
+  return [verb, verb === "fail" && !fields.confirm_cancel ? {reason: fields.reason, permanent: true} : fields];
 }
 
 // Returns the outcome to report after the cluster has rejected one as invalid, or null if there is no simpler one. It

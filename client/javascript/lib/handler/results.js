@@ -56,6 +56,3 @@ export async function pageAt(transport, path, cursor, signal) {
   const {jobs, ...page} = await transport.call("GET", path, undefined, {query, signal});
   return {...page, outcomes: jobs.map(outcomeOf), missing: missingOf(page)};
 }
-
-// Fetches a page of a job's upstream results.
-export const before = (transport, id, cursor, signal) => pageAt(transport, `/v1/jobs/${encodeURIComponent(id)}/before`, cursor, signal);

@@ -15,7 +15,7 @@ export class Nearest {
   // headers(): returns the headers for a probe.
   // move(from, to): receives the indexes of the current endpoint and of a nearer one.
   constructor(endpoints, headers, move) {
-    Object.assign(this, {endpoints, headers, move, dueAt: null, intervalMs: firstMs, survey: null, at: null});
+    Object.assign(this, {endpoints, headers, move, dueAt: null, intervalMs: firstMs, closing: new AbortController(), at: null});
     this.streak = 0; // the intervals since the client changed its node or a node failed a survey
   }
 
@@ -28,19 +28,17 @@ export class Nearest {
     this.streak = at === this.at ? this.streak + 1 : 1;
     this.at = at;
     if (this.streak > confirmations && this.streak % stride !== confirmations) return;
-    this.survey = this.survey || new AbortController();
-    this._survey(at, this.survey.signal).catch(() => (this.streak = 0)); // the client keeps its node
+    this._survey(at, this.closing.signal).catch(() => (this.streak = 0)); // the client keeps its node
   }
 
   // Looks in the background for another endpoint that invites this client, and reports it to `leader`.
   search(home, leader) {
-    this.survey = this.survey || new AbortController();
-    this._search(home, leader, this.survey.signal).catch(() => undefined); // the client stays at home
+    this._search(home, leader, this.closing.signal).catch(() => undefined); // the client stays at home
   }
 
   close() {
-    if (this.survey) this.survey.abort();
-    this.survey = null;
+    this.closing.abort();
+    this.closing = new AbortController(); // a closed client can be used again
   }
 
   async _survey(at, signal) {

@@ -8,7 +8,7 @@ import process from "node:process";
 import {setImmediate} from "node:timers";
 import {parentPort} from "node:worker_threads";
 import {now} from "../base/clock.js";
-import {ForwardedCertificates} from "../base/tls.js";
+import {Certificates} from "../base/tls.js";
 import {seed} from "../transport/resolver.js";
 import {Transport} from "../transport/transport.js";
 import {crashReport} from "./crash_rule.js";
@@ -34,13 +34,11 @@ let ending = false;
 
 const workerNow = () => now() + clockOffsetMs;
 const heard = () => ([pingSentAt, warned, pingAt] = [0, false, now() + pingMs]);
-// After a warning, restarts the blocked-loop timer, which then counts toward hangsMs.
-const warn = () => ([pingSentAt, warned] = [now(), true]);
 const notify = (fields) => (parentPort ? parentPort.postMessage(fields) : process.connected && process.send(fields, () => undefined));
 const openSessions = () => pools.filter(({session}) => session);
 
 function configure({settings, clientOfPool}) {
-  clients = settings.map((one) => ({transport: new Transport({...one, tls: new ForwardedCertificates()})}));
+  clients = settings.map((one) => ({transport: new Transport({...one, tls: new Certificates({})})}));
   pools = clientOfPool.map((at, pool) => new WatchedSession(clients[at].transport, (fields) => notify({...fields, pool}), workerNow));
 }
 
@@ -60,7 +58,7 @@ function watchLoop() {
   const held = pingSentAt ? now() - pingSentAt : 0;
   if (held < (warned ? hangsMs : blockedMs)) return;
   const hangs = warned;
-  warn();
+  [pingSentAt, warned] = [now(), true]; // the time now counts toward hangsMs
   let isLogged = false;
   const check = async (watched) => {
     const jobs = await watched.beat();

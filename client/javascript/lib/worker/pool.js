@@ -38,7 +38,6 @@ const textOf = (/** @type {unknown} */ error) => (typeof error === "string" ? er
  * @typedef {object} Callbacks
  * @property {(text: string) => void} wish Receives control requests.
  * @property {(text: string, level: string, error?: unknown) => void} log
- * @property {(text: string, level: string) => void} logJob Receives messages about a handler, which are never errors of the worker.
  * @property {(pool: Pool) => void} opened Is called whenever a session has opened.
  * @property {(fields: object) => void} tell Sends a message to the watchdog.
  */
@@ -47,7 +46,7 @@ export class Pool {
   /** @param {ConstructorParameters<typeof Claimer>[1] & ConstructorParameters<typeof Slots>[1] & Session & Callbacks} options */
   constructor(options) {
     this.options = options;
-    this.logJob = options.logJob;
+    this.log = options.log;
     this.client = options.client;
     this.tell = options.tell;
     this.warnedAt = new Map(); // by warning: when it was last logged
@@ -93,7 +92,7 @@ export class Pool {
     if (now() < (this.warnedAt.get(about) || -Infinity) + everyMs) return;
     if (this.warnedAt.size >= warningsMax) this.warnedAt.clear();
     this.warnedAt.set(about, now());
-    this.options.log(`kathikon: ${about}: ${textOf(error)}`, level, error);
+    this.log(`kathikon: ${about}: ${textOf(error)}`, level, error);
   }
 
   logLateError(/** @type {string} */ id, /** @type {unknown} */ error) {
@@ -182,7 +181,7 @@ export class Pool {
     for (const job of held.values()) job.stop("shutdown");
     await this.until(done, cleanup);
     for (const job of held.values()) if (!overdue.has(job)) this.released.add(job.id);
-    if (this.released.size > 0) this.options.log(`kathikon: requeuing unfinished jobs: ${this.released.size}`, "info");
+    if (this.released.size > 0) this.log(`kathikon: requeuing unfinished jobs: ${this.released.size}`, "info");
     this.isClosing = true;
     this.wake();
     await this.until(() => overdue.size === 0, closeTimeoutMs);
