@@ -54,33 +54,20 @@ def unquote(literals: str) -> str:
 
 
 def number(expression: str) -> int:
-    """Evaluates a C product such as `(64u * 1024)` or `8 * MIB`."""
-    names = {"KIB": 2**10, "MIB": 2**20, "GIB": 2**30, "INT64_MAX": 2**63 - 1}
-    names.update((name, int(value)) for name, value in re.findall(r"#define (LEVEL_SERVED_MIN|FSM_LEVEL) (\d+)u", read("raft_fsm/fsm.h")))
-    return math.prod(names.get(word) or int(word.rstrip("ul")) for word in re.findall(r"\w+", expression))
+    """Evaluates a C product such as `(64u * 1024)`."""
+    return math.prod(int(word.rstrip("ul")) for word in re.findall(r"\w+", expression))
 
 
-def with_suffix(size: int) -> str:
-    """Formats a size as the configuration file does, such as 64M."""
-    return next((f"{size >> bits}{unit}" for bits, unit in ((30, "G"), (20, "M"), (10, "K")) if size >> bits), str(size))
-
-
-def valid_range(kind: str, low: int, high: int) -> str:
-    """Describes the range of a setting, or returns "" if the setting is not a number."""
-    if high == 0:
-        return ""
-    if high == number("INT64_MAX"):
-        return f"{low} or more"
-    if kind == "SIZE":
-        return f"{with_suffix(low)} to {with_suffix(high)}"
-    return f"{low} to {high} ms" if kind == "MS" else f"{low} to {high}"
+def summary(text: str) -> str:
+    """Returns the first sentence of a setting's help, and the sentences about its default. The man page has the rest."""
+    first, *others = re.split(r"(?<=\.) ", text)
+    return " ".join([first, *(sentence for sentence in others if re.search(r"[Dd]efault|Required", sentence))])
 
 
 def settings() -> Rows:
-    yield "Setting", "Default", "Range", "Description"
-    for name, kind, default, low, high, text in re.findall(
-            rf'KEY\((\w+), CONFIG_(\w+), "(.*?)", ([^,]+), ([^,]+),\s*{STRING}\)', read("node/config/config_keys.c")):
-        yield f"`{name}`", default and f"`{default}`", valid_range(kind, number(low), number(high)), unquote(text)
+    yield "Setting", "Default", "Description"
+    for name, default, text in re.findall(rf'KEY\((\w+), CONFIG_\w+, "(.*?)", [^,]+, [^,]+,\s*{STRING}\)', read("node/config/config_keys.c")):
+        yield f"`{name}`", default and f"`{default}`", summary(unquote(text))
 
 
 def limits() -> Rows:
