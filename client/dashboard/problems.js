@@ -46,7 +46,7 @@ export const rules = {
     {words: `This node cannot write ${bytes(one(metrics, "payload_unwritten_bytes"))} of job arguments to its disk. Free disk space.`}},
   KathikonPayloadsFragmented: {for_ms: 15 * MINUTE, find: ({metrics}) =>
     one(metrics, "payload_allocated_bytes") - one(metrics, "payload_bytes") > one(metrics, "disk_free_bytes") &&
-    {words: "The arguments of removed jobs take more space than this node's disk has left. Enlarge the disk, or run or delete the oldest jobs."}},
+    {words: "This node's disk has less space left than the arguments of removed jobs take. Enlarge the disk, or run or delete the oldest jobs."}},
   KathikonNodeDown: {for_ms: 2 * MINUTE, warns_at_once: true, find: nodes_down},
   KathikonNodeDiverged: {severity: "critical", limit: 1, find: ({metrics}, {limit}) => one(metrics, "diverged") >= limit && {words: DIVERGED}},
   KathikonStatesDiffer: {severity: "critical", for_ms: MINUTE, limit: 1, find: ({metrics}, {limit}) => one(metrics, "state_differs") >= limit &&
@@ -81,7 +81,7 @@ export const rules = {
       {about: member, words: `Node ${member} is ${span(value * 1000)} behind the leader.`}))},
   KathikonClocksApart: {for_ms: 5 * MINUTE, limit: 1, find: ({metrics}, {limit}) =>
     all(metrics, "member_clock_ahead_seconds").filter(({value}) => Math.abs(value) > limit).map(({labels: {member}, value}) => ({about: member,
-      words: `The clock of node ${member} is ${span(Math.abs(value) * 1000)} ${value > 0 ? "ahead of" : "behind"} this node's.`}))},
+      words: `This node's clock is ${span(Math.abs(value) * 1000)} ${value > 0 ? "behind" : "ahead of"} the clock of node ${member}.`}))},
   KathikonScheduleDeferred: {for_ms: 5 * MINUTE, limit: 0, within_ms: 10 * MINUTE, find: (facts, {limit}, grown) =>
     grown("schedules_deferred_total").by > limit && {fix: open("Schedules"),
       words: "A schedule cannot run because the leader has no data for its time zone. Install tzdata on the leader."}},
@@ -138,10 +138,10 @@ export function judge(facts, past, began) {
   return found.sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
 }
 
-// Replaces the first "this node" with the node's id, because the reader may not know which node serves the page.
+// Replaces a leading "This node" with the node's id, because the reader may not know which node serves the page. Later words can be a user's.
 function name_node(words, {nodes}) {
   const self = nodes.find((node) => node.self);
-  return self ? words.replace(/\b(T|t)his node\b/, (_, letter) => `${letter === "T" ? "Node" : "node"} ${self.id}`) : words;
+  return self ? words.replace(/^This node\b/, `Node ${self.id}`) : words;
 }
 
 // Returns a sentence that names the node for which measure(node) is highest, or "" if no node has a value.

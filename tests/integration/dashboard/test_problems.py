@@ -182,6 +182,12 @@ class ProblemsTest(BrowserTest):
         facts["cluster"]["nodes"][2]["lag_ms"] = 9000
         self.assertRegex("|".join(words for _, words in self.browser.execute_async_script(JUDGE, facts)), r"Node 3 lags the most\.\|Node 1 has only 5 B")
 
+    def test_a_problem_quotes_the_text_of_a_user_unchanged(self):
+        self.open(EMPTY)
+        paused = queue(paused=True, pause={"reason": "This node is drained"})
+        facts = {"now_ms": NOW, "cluster": cluster(), "queues": [paused], "history": history(), "text": ""}
+        self.assertIn("“This node is drained”", dict(self.browser.execute_async_script(JUDGE, facts))["Held q"])
+
     def test_an_emptied_majority_is_not_mistaken_for_an_election(self):
         self.open(EMPTY)
         facts = {"now_ms": NOW, "cluster": cluster(leader=None), "queues": [], "history": history(), "text": ""}
