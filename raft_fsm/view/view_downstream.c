@@ -74,6 +74,7 @@ void view_downstream(const struct fsm *fsm, const struct query_downstream *query
     size_t begin = result_begin(out, QUERY_DOWNSTREAM);
     size_t count_at = out->size;
     uint16_t rows = 0;
+    uint16_t hidden = 0;
     buffer_put_u16(out, 0);
     for (uint32_t i = 0; i < search.count; i++) {
         const struct dependent *dependent = &search.found[i];
@@ -81,8 +82,11 @@ void view_downstream(const struct fsm *fsm, const struct query_downstream *query
         if (visibility_has_queue(visible, fsm, job_at(&fsm->jobs, dependent->slot)->queue)) {
             put_row(fsm, dependent, out);
             rows++;
+        } else if (dependent->is_cancelled) {
+            hidden++;
         }
     }
+    buffer_put_u16(out, hidden);
     buffer_put_u8(out, search.is_partial);
     fsm_step(fsm, search.edges);
     if (!out->failed) put_u16(out->data + count_at, rows);

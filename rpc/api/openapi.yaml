@@ -606,7 +606,7 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [jobs, whole]
+                required: [jobs, hidden, whole]
                 properties:
                   jobs:
                     type: array
@@ -620,8 +620,9 @@ paths:
                         task: {type: string}
                         direct: {type: boolean}
                         cancelled_too: {type: boolean, description: 'Whether this job is cancelled if the job in the path fails, or is deleted after its failure'}
+                  hidden: {type: integer, format: int32, description: The number of jobs in other queues that are cancelled too}
                   whole: {type: boolean, description: 'False if the search has stopped after 1,000 dependencies'}
-              example: {jobs: [], whole: true}
+              example: {jobs: [], hidden: 0, whole: true}
         default: {$ref: '#/components/responses/Problem'}
 
   /v1/jobs/{id}/checkpoint:

@@ -102,8 +102,9 @@ enum kth_status dependents_result_decode(struct slice body, struct dependents_re
 #define DOWNSTREAM_EDGES_MAX 1000u
 
 /* QUERY_DOWNSTREAM lists the jobs that wait for a job, followed by the other jobs that the job's
- * failure would cancel. The result is a u16 count, the rows, and a u8 that is 1 if the search has
- * stopped after DOWNSTREAM_EDGES_MAX dependencies. */
+ * failure would cancel. The result is a u16 count, the rows, a u16 count of the jobs in hidden
+ * queues that would be cancelled, and a u8 that is 1 if the search has stopped after
+ * DOWNSTREAM_EDGES_MAX dependencies. */
 struct query_downstream {
     struct kth_id id;
 };

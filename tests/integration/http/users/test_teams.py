@@ -1,4 +1,4 @@
-"""Tests that declarations and lookups of unique keys keep teams apart."""
+"""Tests that declarations, redrives, lists of dependents and lookups of unique keys keep teams apart."""
 from accounts import People, bearer, good
 from api import ApiTest, post, send
 
@@ -25,6 +25,31 @@ class TeamsTest(ApiTest):
         second, third = enqueue(blue, "blue.a"), enqueue(users[3], "green")
         self.assertEqual([find(user)["id"] for user in users], [first, second, second, third])
         self.assertEqual([find(user).get("args") for user in (red, blue)], [None, "secret"])
+
+    def test_the_dependents_of_other_teams_are_counted_but_not_named(self):
+        def enqueue(queue, **options):
+            return good(self.people.send("POST", "/v1/jobs", {"worker": "w", "queue": queue, **options}))["id"]
+
+        root = enqueue("pink.a")
+        last = enqueue("pink.b", after=[enqueue("gray", after=[root])])
+        enqueue("gray", after=[root], if_failed="run")
+        self.assertEqual(good(send("GET", f"/v1/jobs/{root}/dependents", None, self.user("pink", "manage:pink.*"))),
+                         {"jobs": [{"id": last, "queue": "pink.b", "task": "w", "direct": False, "cancelled_too": True}], "hidden": 1, "whole": True})
+        whole = good(self.people.send("GET", f"/v1/jobs/{root}/dependents"))
+        self.assertEqual((len(whole["jobs"]), whole["hidden"]), (3, 0))
+
+    def test_a_redrive_returns_only_the_dead_letters_of_queues_that_the_user_may_enqueue_to(self):
+        def admin(method, path, body=None):
+            return good(self.people.send(method, "/v1/" + path, body))
+
+        jobs = [admin("POST", "jobs", {"worker": "w", "queue": queue})["id"] for queue in ("teal.a", "navy", "teal.dead")]
+        for queue in "teal.a", "navy":
+            admin("PATCH", "queues/" + queue, {"dead_letter_queue": "teal.dead", "dead_letter_after": 1})
+            [job] = admin("POST", "jobs/claim", {"queues": [queue]})["jobs"]
+            admin("POST", f"jobs/{job['id']}/fail", {"token": job["token"]})
+        step = good(post("/v1/jobs/redrive", {"where": {"queue": "teal.dead", "state": "available"}}, self.user("teal", "manage,enqueue:teal.*")))
+        self.assertIn("may not enqueue to queue 'navy'", step["detail"])
+        self.assertEqual([admin("GET", "jobs/" + job)["queue"] for job in jobs], ["teal.a", "teal.dead", "teal.dead"])
 
     def test_a_missing_permission_changes_nothing(self):
         def schedule(queue):

@@ -125,6 +125,7 @@ void example_result_downstream(struct buffer *to)
     size_t begin = result_begin(to, QUERY_DOWNSTREAM);
     buffer_put_u16(to, 1);
     downstream_row_encode(to, &row);
+    buffer_put_u16(to, 2);
     buffer_put_u8(to, 0);
     result_end(to, begin);
 }
@@ -266,6 +267,7 @@ static bool downstream_read(struct reader *body)
     for (uint16_t left = read_u16(body); left > 0; left--) {
         if (!downstream_row_next(body, &row)) return false;
     }
+    (void)read_u16(body);
     (void)read_u8(body);
     return reader_done(body);
 }
