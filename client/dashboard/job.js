@@ -2,7 +2,7 @@
 import {act, ask, bar, button, complain, count, create_job, drop, el, facts, get, get_known, go, headline, lead_in, many, may, note, now, quiet,
   read_figure, report, return_to, say, section, send, sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
-import {casualties_warning, dependents_section, dependents_text, load_casualties, load_dependents} from "./dependents.js";
+import {casualties_warning, dependents_section, dependents_text, has_casualties, load_casualties, load_dependents} from "./dependents.js";
 import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
@@ -173,9 +173,8 @@ async function cancel(job) {
   const request = job.state === "executing";
   const words = request ? "The worker was asked to cancel the job." : "The job was cancelled.";
   const submit = () => send("POST", ["jobs", job.id, "cancel"], {request});
-  const casualties = await load_casualties([job]).catch(complain);
-  if (!casualties) return;
-  if (casualties.jobs.length === 0) report(words, submit());
+  const casualties = await load_casualties([job]);
+  if (!has_casualties(casualties)) report(words, submit());
   else {
     ask({title: "Cancel this job and its dependents?", button: "Cancel the jobs", is_danger: true, body: () => casualties_warning(casualties), submit,
       said: () => (request ? words : `The job and ${dependents_text(casualties)} were cancelled.`)});
@@ -183,8 +182,11 @@ async function cancel(job) {
 }
 
 // A dependent that waits for the retry of a job is cancelled if that job is deleted.
-const remove = (job) => drop("Delete this job?", "Delete", () => [el("p", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS),
-  casualties_warning(job.dependents)], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
+async function remove(job) {
+  const casualties = await load_casualties([job]);
+  drop("Delete this job?", "Delete", () => [el("p", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS),
+    casualties_warning(casualties)], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
+}
 
 function buttons(job) {
   const put = (text, onclick, kind) => button(text, onclick, {on: job.queue, class: kind});
@@ -195,10 +197,10 @@ function buttons(job) {
       operate("Retry now", () => act("The job was queued for a retry." + pause_note(job), "POST", ["jobs", job.id, "retry"]), "main"),
     job.state === "scheduled" && !awaits_job(job) && put("Run now", () => act("The job is now due." + pause_note(job), "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
     has_ended && operate("Run a copy", () => rerun(job)),
-    job.state === "executing" && !job.cancel_requested && operate("Request cancellation", () => cancel(job)),
-    !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), operate("Cancel", () => cancel(job))],
+    job.state === "executing" && !job.cancel_requested && operate("Request cancellation", () => cancel(job).catch(complain)),
+    !has_ended && job.state !== "executing" && [put("Edit…", () => change(job)), operate("Cancel", () => cancel(job).catch(complain))],
     !job.contents_hidden && copy_button(job, has_ended),
-    has_ended && put("Delete…", () => remove(job), "careful"));
+    has_ended && put("Delete…", () => remove(job).catch(complain), "careful"));
 }
 
 // ---- The page ----

@@ -2,6 +2,7 @@
 // of jobs. Its progress is saved in sessionStorage, so the user can continue after a reload.
 import {ask, button, count, el, error_text, find_members, get, get_all, headline, inquire, many, missing_permission, note, queues_in_scope, quiet, say,
   send, short, site, STATES} from "./kit.js";
+import {casualties_remark, casualties_warning, load_casualties} from "./dependents.js";
 import {plan_steps} from "./order.js";
 import {unwrap_previews} from "./preview.js";
 
@@ -68,9 +69,9 @@ async function explain_rejections({verb, refused, detail}, queue) {
   return missing_permission(verb, queues_in_scope(queue, queue ? [] : await get_all(["queues"])));
 }
 
-// The current action, or null: {verb, wheres, counted, extra, total, done, refused, detail, trouble, next, goes, stops, has_gap}. `wheres` has
-// one filter per state, and `counted` limits those filters to the jobs of the total. `goes` is true while the action runs, and `stops` ends
-// it after the current step. `has_gap` means that the response to a step was lost, so `done` lacks that step's jobs.
+// The current action, or null: {verb, wheres, counted, extra, total, done, refused, detail, trouble, next, goes, stops, has_gap, remark}.
+// `wheres` has one filter per state, and `counted` limits those filters to the jobs of the total. `goes` is true while the action runs,
+// and `stops` ends it after the current step. `has_gap` means that the response to a step was lost, so `done` lacks that step's jobs.
 let run = JSON.parse(sessionStorage.getItem("run"));
 if (run) {
   Object.assign(run, {has_gap: run.has_gap || run.goes, goes: false, stops: false});
@@ -105,7 +106,7 @@ async function finish(mine) {
   const can_change = mine.wheres.some(({state}) => !["completed", "cancelled", "discarded"].includes(state));
   const remark = !is_exact ? " The true number may be higher, because a response was lost." :
     mine.has_gap && can_change ? " The action was interrupted, so that number includes any jobs that workers took meanwhile." : "";
-  say_outcome({...mine, remark}, await explain_rejections(mine, mine.wheres[0].queue).catch(() => ""));
+  say_outcome({...mine, remark: remark + (mine.remark ?? "")}, await explain_rejections(mine, mine.wheres[0].queue).catch(() => ""));
 }
 
 function take(mine, step) {
@@ -186,15 +187,17 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
   let counted = false;
   let first = null;
+  let casualties = null; // The dependents of the sample jobs, if the action cancels them.
   let trouble = "";
   let is_over = false;
   const {title} = VERBS[verb];
   const filters = [wheres].flat().map(({worker: task, ...where}) => Object.fromEntries(Object.entries({task, ...where}).filter((pair) => pair[1])));
   const limited = []; // The filters, limited to the counted jobs.
   const only_counted = verb === "delete" && !filters[0].batch; // A filter by batch cannot have a time.
+  const can_cancel = verb === "delete" || verb === "cancel";
   const typed = () => verb === "delete" && total > SAFE_TO_DELETE;
 
-  async function add_up(redraw) {
+  async function add_up(redraw, sampled) {
     const add = (jobs) => {
       total += jobs;
       redraw();
@@ -204,6 +207,8 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
       const found = await count_jobs(verb, where, extra, add);
       limited.push(where.batch ? where : {...where, until_ms: Math.min(where.until_ms ?? Infinity, found.until_ms)});
     }
+    if (can_cancel) await sampled.catch(() => null);
+    if (casualties && total > first.length) casualties.whole = false;
     counted = true;
     redraw();
   }
@@ -213,14 +218,16 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
       get(["jobs", "search"], {...where, limit: SHOWN}))));
     first = await unwrap_previews(pages.flatMap((page) => page.jobs).slice(0, SHOWN));
     redraw();
+    if (can_cancel) casualties = await load_casualties(first);
   }
   const options = {
     title: `${title} all matching jobs`,
     button: () => (total > 0 && counted ? `${title} ${many(total, "job")}` : title),
-    is_danger: verb === "delete" || verb === "cancel",
+    is_danger: can_cancel,
     body(_, redraw) {
       if (first === null) {
-        Promise.all([show_some(redraw), add_up(redraw)]).catch((error) => {
+        const sampled = show_some(redraw);
+        Promise.all([sampled, add_up(redraw, sampled)]).catch((error) => {
           trouble = error.message;
           redraw();
         });
@@ -230,6 +237,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         note(words_of(filters)),
         sample(first),
         warning && el("p", warning),
+        counted && casualties && casualties_warning(casualties),
         verb === "delete" && note(FREES_KEYS, filters[0].state !== "completed" && " Any jobs that wait for a retry of these jobs are cancelled."),
         verb === "cancel" && el("p", CANCELS_DEPENDENTS, " This number does not include them."),
         verb === "change" && note("Jobs still wait for their dependencies, and for a paused queue."),
@@ -246,7 +254,9 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
   }
   const is_sure = await ask(options);
   is_over = true;
-  if (is_sure) begin({verb, wheres: only_counted ? limited : filters, counted: limited, extra, total, done: 0, refused: 0, next: null});
+  if (!is_sure) return;
+  begin({verb, wheres: only_counted ? limited : filters, counted: limited, extra, total, done: 0, refused: 0, next: null,
+    remark: casualties && casualties_remark(casualties)});
 }
 
 // Returns the button that redrives the dead letters that match `where`.

@@ -38,19 +38,20 @@ class LinksTest(BrowserTest):
         self.browser.execute_async_script("release(); setTimeout(arguments[0])")
         self.js("document.querySelector('.menu-button').click()")  # This redraws the page, and tearDown() finds a script error.
 
-    def test_the_sample_jobs_of_a_bulk_action_can_arrive_after_it_has_finished(self):
+    def test_the_sample_jobs_of_a_bulk_retry_can_arrive_after_it_has_finished(self):
         ask(DESK, "POST", "jobs", {"worker": "sampled", "queue": "sampled"})
         [job] = ask(DESK, "POST", "jobs/claim", {"queues": ["sampled"]})["jobs"]
         ask(DESK, "POST", f"jobs/{job['id']}/fail", {"token": job["token"], "reason": "Timeout", "permanent": True})
+        self.addCleanup(ask, DESK, "POST", f"jobs/{job['id']}/cancel")
         self.browser.get("about:blank")
         self.addCleanup(self.browser.get, "about:blank")
         self.open(DESK, "errors?worker=sampled")
         self.record_messages()
         self.js(HOLD % "v1/jobs/search")
-        self.button("Delete…").click()
+        self.button("Retry…").click()
         self.until(lambda: self.js("return Boolean(window.release)"))
-        self.button("Delete 1 job").click()
-        self.until_message("1 job was deleted")
+        self.button("Retry 1 job").click()
+        self.until_message("1 job was retried")
         self.browser.execute_async_script("release(); setTimeout(arguments[0])")
         self.assertEqual(self.errors(), [])
 
