@@ -3076,8 +3076,9 @@ components:
         schedule_in_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
         unique_replace:
           {type: boolean,
-            description: 'If the job that holds the unique key is in the same queue and was never claimed, cancel that job and take
-            over the key. A job that was claimed and then retried manually gives up a `start` key instead, and both jobs run'}
+            description: 'If the job that holds the unique key is in the same queue, and either was never claimed or is retryable
+            with a `done` key and no checkpoint, cancel that job and take over the key.
+            A job that was claimed and then retried manually gives up a `start` key instead, and both jobs run'}
         member: {$ref: '#/components/schemas/Id', description: 'The id of the running batch member that adds this job. Needed if `batch` is closed'}
         member_token: {$ref: '#/components/schemas/Token'}
         trace: {$ref: '#/components/schemas/Trace'}
