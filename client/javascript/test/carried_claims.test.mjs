@@ -71,7 +71,11 @@ test("a round takes one request, and a short answer is followed by a long poll",
   await run.sends("complete f");
 });
 
-test("a slow cluster, a large result or a stopping worker carries no claim", async (t) => {
+test("a short answer, a slow cluster, a large result or a stopping worker carries no claim", async (t) => {
+  const short = await begin(t, "abc");
+  await short.sends("claim 2 of 1, waits");
+  short.finish("abc");
+  await short.sends("complete abc", "claim 3 of 3, waits");
   const slow = await begin(t, "abcd", 101);
   slow.finish("abcd");
   await slow.sends("complete abcd", "claim 2 of 4, waits");
