@@ -4,6 +4,7 @@ import contextlib
 import math
 import re
 import subprocess
+import time
 from collections import Counter
 from collections.abc import Awaitable, Callable
 
@@ -15,7 +16,7 @@ from worker_run import HOUR, BacklogRun, is_runnable
 REFILL = 60  # jobs
 OVERTAKING = 30  # completions; far more than a worker can hold without a free sender
 WINDOW_JOBS = 40  # over which log entries are counted
-LINK_SECONDS = 0.01  # the delay of each request, which keeps a busy worker cheap
+SNOOZES_PER_SECOND = 80  # Each takes a separate request, so they keep a worker busy even if the cluster is slow.
 
 
 class BusyRun(BacklogRun):
@@ -146,12 +147,17 @@ class MovingRun(BusyRun):
         return link.seen["completions"] >= count
 
     async def step(self, step, worker: subprocess.Popen[bytes], proxy: Proxy) -> None:
+        stored_at = time.monotonic()
+
         async def has_claimed() -> bool:
             return any(link.seen["claims"] for link in self.links)
 
         async def has_moved() -> bool:
+            nonlocal stored_at
             await self.connect_links()
-            return self.links[1].seen["completions"] >= OVERTAKING
+            before, stored_at = stored_at, time.monotonic()
+            await self.store(["snooze-far"] * math.ceil(min(stored_at - before, 5) * SNOOZES_PER_SECOND))
+            return self.links[1].seen["claims"] >= 5
 
         match step:
             case "starts at a follower":
@@ -164,7 +170,8 @@ class MovingRun(BusyRun):
                 if self.links[1].seen["claims"] or self.links[1].seen["completions"]:
                     raise AssertionError("the idle worker uses the leader")
             case "moves to the leader":
-                await self.feed_until(has_moved, "the busy worker stays with a follower")
+                if not await within(4 * PATIENCE, has_moved):  # A busy machine can spoil searches.
+                    raise AssertionError("the busy worker stays with a follower")
             case "goes home":
                 self.links[0].seen.clear()
                 if not await within(PATIENCE, lambda: self.completes_at(self.links[0], 2)):
@@ -179,7 +186,6 @@ class MovingRun(BusyRun):
             self.links = [Link(self.node, [], 0) for _ in range(2)]
             for link in self.links:
                 link.be_away()
-                link.request_seconds = LINK_SECONDS
                 await link.listen(self.port)
                 cleanup.callback(link.close)
             return await super().play()

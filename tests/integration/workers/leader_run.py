@@ -9,6 +9,7 @@ from producer_run import STORED, ProducerRun, expect
 
 BURST, BURST_SECONDS = 10, 0.1  # 100 calls a second
 SLOW_SECONDS = 0.1  # between the calls of a client that is not busy
+SEARCH_CALLS = 56  # A client needs this many responses to be busy after a search that waits for a frozen link.
 OTHER_ZONE_SECONDS = 1.2  # the response time of a probe
 
 
@@ -22,7 +23,7 @@ class LeaderRun(ProducerRun):
         await super().start()
         await self.step_enqueue()
         home = self.links.index(self.used)
-        self.links = self.links[home:] + self.links[:home]
+        self.listed, self.links = self.links, self.links[home:] + self.links[:home]
         self.used.be_home()
 
     async def calls(self, count: int, seconds: float) -> list[Link]:
@@ -50,9 +51,6 @@ class LeaderRun(ProducerRun):
     async def step_leader(self, number: int | None) -> None:
         for at, link in enumerate(self.links):
             link.invites = at == number
-
-    async def step_freeze(self, number: int) -> None:
-        self.links[number].apply("silent")
 
     async def step_other_zone(self, number: int) -> None:
         self.links[0].probe_seconds, self.links[number].probe_seconds = 0, OTHER_ZONE_SECONDS
@@ -83,9 +81,18 @@ class LeaderRun(ProducerRun):
     async def step_no_probes(self) -> None:
         expect(not any(link.seen["probes"] for link in self.links), "the client has sent a probe")
 
-    async def step_calls_overtake_a_probe(self, number: int) -> None:
-        link = self.links[number]
-        await self.call_until(BURST, BURST_SECONDS, lambda _: link.seen["probes"] and any(not one.at_eof() for one in link.readers), "calls wait for probes")
+    async def step_calls_during_the_search(self) -> None:
+        frozen, leader = (link for link in self.listed if link is not self.links[0])
+        frozen.apply("silent")
+        leader.invites = True
+        during: list[Link] = []
+
+        def has_moved(tries: list[Link]) -> bool:
+            during.extend(tries if any(link.seen["probes"] for link in self.links) else [])
+            return leader in tries
+
+        await self.call_until(BURST, BURST_SECONDS, has_moved, "the busy client does not use the leader")
+        expect(len(during) >= SEARCH_CALLS, f"only {len(during)} calls returned during the search")
 
     async def step_leaves(self, number: int, fault: str) -> None:
         """Applies the fault while the client uses the link. The link invites no more, so it gets one try at most."""

@@ -39,7 +39,7 @@ class Link:
         self.connections_max = 0  # the most that were open at once
         self.forgotten = set()
         self.uploads = set()  # the readers of the slow uploads, which block health checks
-        self.probe_seconds = self.request_seconds = 0  # the delays of a probe or health check, and of a request with a body
+        self.probe_seconds = 0  # the delay of a probe or health check
         self.invites = None  # whether responses have the header Kathikon-Direct; None leaves that to the node
         self.replays, self.replay = False, None  # whether the first response to a request with a body answers all later ones
         self.server = None
@@ -88,8 +88,8 @@ class Link:
         self.seen["completions"] += bool(re.match(rb"POST /v1/jobs/(\w+/)?complete", head))
         if head.startswith(b"GET /readyz") and self.fault == "far":
             await asyncio.sleep(FAR_SECONDS)
-        if seconds := self.request_seconds if body else self.probe_seconds:
-            await asyncio.sleep(seconds)
+        if self.probe_seconds and not body:
+            await asyncio.sleep(self.probe_seconds)
         if body:
             self.requests.append((self, asyncio.current_task()))
         is_congested = not body and not all(upload.at_eof() for upload in self.uploads)
