@@ -69,7 +69,8 @@ quietly curl -f --json '{"rights":["cluster"]}' -X PUT "$http/v1/users/anonymous
 blocks docs/reference/http.md "$scratch"
 sed -i "s/localhost:7680/$http/" "$scratch/run.sh"
 timeout $((60 * factor)) bash -e -o pipefail "$scratch/run.sh" >"$scratch/out" 2>"$scratch/err" || fail "an example failed: $(cat "$scratch/err")"
-jq -es 'all(.type == null) and .[0].outcome == "new" and .[1].state == "completed" and .[2].more == false and .[5].name == "ci"' \
+jq -es 'all(.type == null) and .[0].outcome == "new" and .[1].state == "completed" and
+  .[4].jobs[0].state == "completed" and .[4].claim.jobs == [] and .[5].more == false and .[8].name == "ci"' \
   "$scratch/out" >/dev/null || fail "unexpected responses: $(cat "$scratch/out")"
 quietly unless_hung client/examples/http/copy_jobs.sh "http://$http" "http://$new"
 curl -s "$new/v1/jobs?state=available" | jq -e '[.jobs[].worker] == ["copied"]' >/dev/null || fail 'the job was not copied'

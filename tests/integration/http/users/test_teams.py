@@ -1,4 +1,6 @@
-"""Tests that declarations, redrives, lists of dependents and lookups of unique keys keep teams apart."""
+"""Tests that declarations, redrives, carried claims, lists of dependents and lookups of unique keys keep teams apart."""
+import uuid
+
 from accounts import People, bearer, good
 from api import ApiTest, post, send
 
@@ -50,6 +52,29 @@ class TeamsTest(ApiTest):
         step = good(post("/v1/jobs/redrive", {"where": {"queue": "teal.dead", "state": "available"}}, self.user("teal", "manage,enqueue:teal.*")))
         self.assertIn("may not enqueue to queue 'navy'", step["detail"])
         self.assertEqual([admin("GET", "jobs/" + job)["queue"] for job in jobs], ["teal.a", "teal.dead", "teal.dead"])
+
+    def test_a_completion_carries_only_the_claims_that_its_user_may_make(self):
+        def open_session(user):
+            session = uuid.uuid4().hex
+            good(send("PUT", f"/v1/sessions/{session}", {}, user))
+            return session
+
+        def carry(queue, session, number):
+            """Completes a new job of the worker, and returns the result of the claim."""
+            good(self.people.send("POST", "/v1/jobs", {"worker": "w", "queue": "carry.done"}))
+            [job] = good(post("/v1/jobs/claim", {"queues": ["carry.done"]}, worker))["jobs"]
+            claim = {"queues": ["carry.next", queue], "session": session, "number": number, "count": 9}
+            response = self.good(post("/v1/jobs/complete", {"jobs": [{"id": job["id"], "token": job["token"]}], "claim": claim}, worker))
+            self.assertEqual(response["jobs"][0]["state"], "completed")
+            self.assertEqual(response["claim"], post("/v1/jobs/claim", claim, worker).json)
+            return response["claim"]
+
+        worker, other = self.user("carrier", "claim:carry.*"), self.user("bystander", "claim:carry.*")
+        ids = [good(self.people.send("POST", "/v1/jobs", {"worker": "w", "queue": queue}))["id"] for queue in ("carry.next", "forbidden")]
+        own = open_session(worker)
+        self.assertLessEqual({"status": 403, "queue": "forbidden"}.items(), carry("forbidden", own, 1).items())
+        self.assertNotIn("jobs", carry("carry.more", open_session(other), 1))
+        self.assertEqual([job["id"] for job in carry("carry.more", own, 2)["jobs"]], ids[:1])
 
     def test_a_missing_permission_changes_nothing(self):
         def schedule(queue):
