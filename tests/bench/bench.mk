@@ -79,7 +79,7 @@ bench-languages: $(PROGRAMS) $(SLOW_LINK) $(SLOW_SYNC)
 	@$(TEST_ENV) tests/bench/languages/run.py --install --json $(BENCH_TO)/languages.jsonl $(BENCH_OPTIONS) $(ROWS)
 
 # Measures up to 10,000 simulated workers. BENCH_OPTIONS holds the arguments of run.py.
-FLEET_MODEL := $(call objects,tests/bench/fleet/workers.c tests/bench/fleet/transport.c)
+FLEET_MODEL := $(call objects,tests/bench/fleet/workers.c tests/bench/fleet/transport.c tests/bench/fleet/leader.c)
 FLEET_LOAD  := $(B)/tests/bench/fleet/load_main
 $(FLEET_LOAD): $(FLEET_LOAD).o $(FLEET_MODEL) $(call objects,tests/bench/fleet/network.c tests/support/prng.c raft_fsm/base/assert.c)
 	$(say) LINK $@
@@ -121,6 +121,6 @@ bench-results:
 	+@$(MAKE) bench
 	+@$(MAKE) bench-peers
 	+@$(MAKE) bench-languages
-	+@$(MAKE) bench-fleet BENCH_OPTIONS='--workers 1000,3000,6000 --publish'
+	+@$(MAKE) bench-fleet BENCH_OPTIONS='--workers 1000,3000,6000 --busy 200 --publish'
 	+@$(MAKE) bench-overload BENCH_OPTIONS=--publish
 	@tests/bench/report.py --publish . $(BENCH_TO)/*.jsonl

@@ -18,12 +18,18 @@ GENERATOR_WORKERS = 2000
 POLL_SECONDS = 1.5
 WATCH_SECONDS_MAX = 32  # Longer than a lease.
 RECOVERED = 0.95  # Some workers are always between two polls.
+BUSY_JOB = '{"worker":"work","queue":"busy"}\n'
+BUSY_JOBS_PER_SECOND = 50  # For each worker; see JOB_MS in workers.c.
+BUSY_SECONDS = 6  # The time that the busy workers get to find the leader.
+FILL_JOBS = 5000  # Per request.
 
 Figures = dict[str, float]
 
 
 class Fleet:
-    def __init__(self, stack: contextlib.ExitStack, program: Path, tls: bool, settings: dict[str, object], certificates: bool = False) -> None:
+    def __init__(self, stack: contextlib.ExitStack, program: Path, tls: bool, settings: dict[str, object], certificates: bool = False,
+                 busy: int = 0) -> None:
+        self.busy = busy  # These workers are idle until start_work().
         self.stack, self.nodes = stack, three_nodes(stack, program, **{"election_timeout": 1000, **settings})
         self.tls = enable_tls(self.nodes, certificates) if tls else None
         self.scheme = "https" if tls else "http"
@@ -80,7 +86,7 @@ class Fleet:
         """Starts a load generator, whose workers start during the next `ramp` seconds."""
         jobs = '{"worker":"hold","queue":"held"}\n' * math.ceil(count / 10)
         servers.wait_for("an enqueue", lambda: self.call(self.leader, "POST", "/v1/jobs", jobs))
-        command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), self.scheme, self.cluster_id, *self.ports, surveys]
+        command = [GENERATOR, self.workers + 1, count, round(1000 * ramp), self.scheme, self.cluster_id, *self.ports, surveys, self.busy]
         environment = harness.ENVIRONMENT | self.client_environment
         self.generators.append(self.stack.enter_context(servers.process(command, stdout=subprocess.PIPE, env=environment)))
         read_counters(self.generators[-1])
@@ -107,6 +113,23 @@ class Fleet:
         rates = {name: (after[name] - before[name]) / (after["time"] - before["time"]) for name in ("cpu", "generator_cpu", "connects")}
         return {"served": self.counters()["served"], "memory": (self.memory_kib() - self.empty_kib) / self.workers, **rates}
 
+    def start_work(self) -> Figures:
+        """Gives the busy workers enough jobs to outlast the fault. Returns their figures for the last second of BUSY_SECONDS."""
+        if not self.busy:
+            return {}
+        node = self.nodes[self.leader]
+        node.call("POST", "/v1/queues/busy/pause")
+        for _ in range(0, self.busy * BUSY_JOBS_PER_SECOND * (BUSY_SECONDS + WATCH_SECONDS_MAX), FILL_JOBS):
+            status, result = node.request("POST", "/v1/jobs", BUSY_JOB * FILL_JOBS, {"Content-Type": "application/x-ndjson"})
+            if status != 200:
+                raise servers.Failure(f"cannot fill the queue of the busy workers: {status} {result}")
+        node.call("POST", "/v1/queues/busy/resume")
+        time.sleep(BUSY_SECONDS - 1)
+        before, began = self.counters(), time.monotonic()
+        time.sleep(1)
+        after = self.counters()
+        return {"direct": after["direct"], "completions": (after["completions"] - before["completions"]) / (time.monotonic() - began)}
+
     def fail_leader(self, fault: signal.Signals) -> None:
         self.waiting()  # Leadership may have moved.
         self.alive.remove(self.leader)
@@ -119,9 +142,9 @@ class Fleet:
         return time.monotonic() < self.failed_at + WATCH_SECONDS_MAX
 
     def measure_failover(self) -> float:
-        """Returns the milliseconds from the fault until the workers wait on the new leader, or NaN if they do not."""
+        """Returns the milliseconds from the fault until the idle workers wait on the new leader and the busy ones work, or else NaN."""
         while self.is_watching():
-            if self.waiting() >= RECOVERED * self.workers:
+            if self.waiting() >= RECOVERED * (self.workers - self.busy) and (not self.busy or self.counters()["working"] >= RECOVERED * self.busy):
                 return 1000 * (time.monotonic() - self.failed_at)
             time.sleep(0.01)
         return math.nan
@@ -137,7 +160,7 @@ class Fleet:
             unrenewed = self.workers - counters["renewed"] - counters["lost_sessions"]
             if unrenewed == 0 or not self.is_watching():
                 return {"waiting": statistics.median(samples[-5:] or [math.nan]), "unrenewed": unrenewed,
-                        **{name: counters[name] for name in ("served", "lost_sessions", "leases")},
+                        **{name: counters[name] for name in ("served", "lost_sessions", "leases", *(("working", "direct") if self.busy else ()))},
                         "lost_leases": max(counters["lost_leases"], self.stop_and_count_expired_leases(self.nodes[self.alive[0]]))}
 
     def stop_and_count_expired_leases(self, witness: harness.Node) -> int:

@@ -1,5 +1,5 @@
 /* The fleet's load generator, which fleet.py starts. It prints its counters at the start and on
- * SIGUSR1. SIGUSR2 resets the count of renewed sessions. */
+ * SIGUSR1. SIGUSR2 resets the counts of renewed sessions and of working workers. */
 #include <err.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -17,17 +17,19 @@ static void on_signal(int number)
     if (number == SIGUSR2) should_reset = 1;
 }
 
-static int parse_number(const char *text, int max)
+static int parse_number(const char *text, int min, int max)
 {
     char *end;
     long number = strtol(text, &end, 10);
-    if (*end != '\0' || number < 1 || number > max) errx(2, "%s is not from 1 to %d", text, max);
+    if (*end != '\0' || number < min || number > max) {
+        errx(2, "%s is not from %d to %d", text, min, max);
+    }
     return (int)number;
 }
 
 static enum survey_mode parse_mode(const char *text)
 {
-    if (text == NULL || strcmp(text, "settled") == 0) return SURVEYS_SETTLED;
+    if (strcmp(text, "settled") == 0) return SURVEYS_SETTLED;
     if (strcmp(text, "starting") == 0) return SURVEYS_STARTING;
     if (strcmp(text, "light") == 0) return SURVEYS_LIGHT;
     errx(2, "%s is not settled, starting or light", text);
@@ -35,18 +37,19 @@ static enum survey_mode parse_mode(const char *text)
 
 int main(int argc, char **argv)
 {
-    if (argc != 6 + NODES && argc != 7 + NODES) {
-        errx(2, "expected FIRST COUNT RAMP_MS http|https CLUSTER_ID PORT... [SURVEYS]");
+    if (argc != 8 + NODES) {
+        errx(2, "expected FIRST COUNT RAMP_MS http|https CLUSTER_ID PORT... SURVEYS LAST_BUSY");
     }
     uint16_t ports[NODES];
     for (int i = 0; i < NODES; i++)
-        ports[i] = (uint16_t)parse_number(argv[6 + i], UINT16_MAX);
+        ports[i] = (uint16_t)parse_number(argv[6 + i], 1, UINT16_MAX);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGUSR1, on_signal);
     (void)signal(SIGUSR2, on_signal);
     network_init(ports, strcmp(argv[4], "https") == 0, argv[5]);
-    workers_start(parse_number(argv[1], 1000000), parse_number(argv[2], WORKERS_MAX),
-                  parse_number(argv[3], 1000000), parse_mode(argv[6 + NODES]));
+    workers_start(parse_number(argv[1], 1, 1000000), parse_number(argv[2], 1, WORKERS_MAX),
+                  parse_number(argv[7 + NODES], 0, 1000000), parse_number(argv[3], 1, 1000000),
+                  parse_mode(argv[6 + NODES]));
     for (int64_t since_ms = 0;;) {
         network_step();
         workers_run_timers();

@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""Measures what a fleet of idle workers costs three nodes, and how it survives the leader's failure. See ../README.md."""
+"""Measures what a fleet of workers costs three nodes, and how it survives the leader's failure. See ../README.md."""
 import argparse
 import contextlib
 import math
@@ -30,6 +30,9 @@ LABELS = {
     "unrenewed": f"sessions not renewed within {WATCH_SECONDS_MAX} s",
     "leases": "leases taken",
     "lost_leases": "leases lost",
+    "direct": "busy workers that the leader invites",
+    "completions": "jobs per second",
+    "working": "busy workers that complete jobs again",
     "failover": "failover time, ms",
     "enqueue": "CPU of a lone enqueue, relative to no polls",
 }
@@ -45,8 +48,9 @@ def measure_enqueue(program: Path, tls: bool, polls: int) -> float:
 
 def measure_failover(program: Path, tls: bool, options: argparse.Namespace) -> float:
     with contextlib.ExitStack() as stack:
-        fleet = Fleet(stack, program, tls, dict(options.set))
+        fleet = Fleet(stack, program, tls, dict(options.set), busy=options.busy)
         fleet.grow(min(options.workers))
+        fleet.start_work()
         fleet.fail_leader(options.fault)
         return fleet.measure_failover()
 
@@ -54,19 +58,22 @@ def measure_failover(program: Path, tls: bool, options: argparse.Namespace) -> f
 def measure(program: Path, tls: bool, options: argparse.Namespace) -> Iterator[tuple[str, Figures]]:
     """Yields each situation with its figures."""
     fault = "leader killed" if options.fault == signal.SIGKILL else "leader silent"
+    busy = f", {options.busy} busy" if options.busy else ""
     if {"idle", "survival"} & set(options.parts):
         with contextlib.ExitStack() as stack:
-            fleet = Fleet(stack, program, tls, dict(options.set))
+            fleet = Fleet(stack, program, tls, dict(options.set), busy=options.busy)
             for workers in sorted(options.workers):
                 fleet.grow(workers)
                 if "idle" in options.parts:
                     yield f"{workers:,} workers", fleet.measure_idle(options.seconds)
             if "survival" in options.parts:
+                if options.busy:
+                    yield f"{fleet.workers:,} workers{busy}", fleet.start_work()
                 fleet.fail_leader(options.fault)
-                yield f"{fleet.workers:,} workers, {fault}", fleet.measure_survival()
+                yield f"{fleet.workers:,} workers{busy}, {fault}", fleet.measure_survival()
     if "failover" in options.parts:
         times = [measure_failover(program, tls, options) for _ in range(options.failovers)]
-        yield f"{min(options.workers):,} workers, {fault}", {"failover": math.nan if any(map(math.isnan, times)) else statistics.median(times)}
+        yield f"{min(options.workers):,} workers{busy}, {fault}", {"failover": math.nan if any(map(math.isnan, times)) else statistics.median(times)}
     if "enqueue" in options.parts:
         yield f"{options.polls:,} polls", {"enqueue": measure_enqueue(program, tls, options.polls)}
 
@@ -104,6 +111,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("parts", nargs="*", default=PARTS, help=", ".join(PARTS))
     parser.add_argument("--workers", type=sizes, default="1000,3000,10000", help="the fleet sizes (default: %(default)s)")
+    parser.add_argument("--busy", type=int, default=0, help="the workers that run jobs in survival and failover (default: %(default)s)")
     parser.add_argument("--seconds", type=float, default=4.5, help="the duration of an idle measurement (default: %(default)s)")
     parser.add_argument("--failovers", type=int, default=3, help="the number of timed failovers (default: %(default)s)")
     parser.add_argument("--polls", type=int, default=2500, help="the long polls beside the lone enqueue (default: %(default)s)")
@@ -118,6 +126,8 @@ def parse_options() -> argparse.Namespace:
         parser.error(f"unknown part {unknown.pop()}")
     if min(*options.workers, options.seconds, options.failovers, options.polls) <= 0:
         parser.error("all numbers must be greater than 0")
+    if not 0 <= options.busy <= min(options.workers):
+        parser.error("--busy must be from 0 to the size of the smallest fleet")
     if options.publish and options.against:
         parser.error("--publish cannot be combined with --against, because the pages show no earlier release")
     return options

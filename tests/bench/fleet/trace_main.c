@@ -91,7 +91,7 @@ int main(int argc, char **argv)
     faults = argv[2];
     fault_from_ms = strtol(argv[3], NULL, 10);
     fault_until_ms = strtol(argv[4], NULL, 10);
-    workers_start((int)strtol(argv[1], NULL, 10), 1, 0, SURVEYS_STARTING);
+    workers_start((int)strtol(argv[1], NULL, 10), 1, 0, 0, SURVEYS_STARTING);
     for (int64_t end_ms = strtol(argv[5], NULL, 10); elapsed_ms < end_ms; elapsed_ms++) {
         while (deliver())
             continue;

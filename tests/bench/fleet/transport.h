@@ -1,13 +1,14 @@
-/* A model of the Python package's transport: retries, failover, health checks of silent nodes, and
- * latency surveys. It runs one call at a time. Times are in milliseconds of network_now_ms(). */
+/* A model of the Python package's transport: retries, failover, health checks of silent nodes,
+ * latency surveys, and calls at the leader. It runs one call at a time. Times are in milliseconds
+ * of network_now_ms(). */
 #ifndef KTH_TESTS_BENCH_FLEET_TRANSPORT_H
 #define KTH_TESTS_BENCH_FLEET_TRANSPORT_H
 
-#include "tests/bench/fleet/network.h"
+#include "tests/bench/fleet/leader.h"
 
 struct call {
     char request[96]; /* The method and the path. */
-    char fields[160]; /* The JSON body without its braces, or an empty string. */
+    char fields[288]; /* The JSON body without its braces, or an empty string. */
     int64_t wait_ms, timeout_ms;
     /* The status is STATUS_FAILED if the call has run out of time. */
     void (*on_end)(void *owner, int status, const char *response);
@@ -37,6 +38,7 @@ struct transport {
     void *owner;
     int64_t *due_at;
     int node, first_node;
+    int home; /* While a call visits the leader, the client's own node. Otherwise NO_NODE. */
     struct call call;
     void (*on_wake)(void *owner); /* Set while the transport sleeps between calls. */
     bool is_trying;
@@ -47,6 +49,7 @@ struct transport {
     struct connection connections[NODES];
     struct probe probes[NODES];
     struct survey survey;
+    struct leader leader;
 };
 
 /* Initializes the transport, which keeps the time for transport_on_timer() in `*due_at`. */

@@ -14,9 +14,11 @@
 #define QUEUES          100
 #define CONCURRENCY     4
 #define HOLDER_EVERY    10
+#define JOB_MS          20
 #define LEASE_MS        30000
 #define CALL_TIMEOUT_MS (INT64_C(2) * RESPONSE_TIMEOUT_MS)
 #define EXPIRY_CHECK_MS 100
+#define CLAIM_SIZE      160
 #define SESSION         "00000000-0000-4000-8000-%012d"
 
 struct worker {
@@ -26,6 +28,12 @@ struct worker {
     bool has_lost_session, has_lost_lease;
     int64_t pause_ms; /* The backoff, or 0 if the latest claim has succeeded. */
     int64_t leased_at, served_at, heartbeat_at, renewed_at;
+    bool is_busy, is_direct;
+    bool sends_singly; /* A node of an earlier release has rejected a carried claim. */
+    char job_id[33], token[21];
+    int64_t completing_at,
+        completed_at; /* When the latest, and the latest successful, completion began. */
+    int completions;
 };
 
 static struct worker workers[WORKERS_MAX];
@@ -34,6 +42,7 @@ static int worker_count;
 static int64_t timers[WORKERS_MAX][2];
 
 static void claim(void *owner);
+static void complete(void *owner);
 static void heartbeat(void *owner);
 static void open_session(void *owner);
 
@@ -59,19 +68,60 @@ static bool check_status(struct worker *worker, int status, const char *response
     return status / 100 == 2;
 }
 
+static bool wants_lease(const struct worker *worker)
+{
+    return is_holder(worker) && worker->leased_at == 0;
+}
+
+static void back_off(struct worker *worker, void (*retry)(void *owner))
+{
+    if (worker->has_lost_session) return;
+    worker->pause_ms = MIN(MAX(2 * worker->pause_ms, CALL_PAUSE_MS), CALL_PAUSE_MS_MAX);
+    transport_sleep(&worker->claims, network_now_ms() + worker->pause_ms, retry);
+}
+
+/* Handles the result of a claim on either route. */
+static void on_jobs(struct worker *worker, const char *result)
+{
+    bool has_job = strstr(result, "\"token\"") != NULL;
+    const char *job = strstr(result, "{\"id\"");
+    worker->served_at = network_now_ms();
+    worker->pause_ms = 0;
+    worker->claim_number++;
+    if (!has_job || wants_lease(worker) || !worker->is_busy) {
+        if (has_job) worker->leased_at = worker->served_at;
+        claim(worker);
+    } else if (job != NULL && sscanf(job, "{\"id\":\"%32[0-9a-f]\",\"token\":\"%20[0-9]",
+                                     worker->job_id, worker->token) == 2) {
+        transport_sleep(&worker->claims, network_now_ms() + JOB_MS, complete);
+    } else {
+        errx(1, "worker %d cannot read its job: %s", worker->number, result);
+    }
+}
+
 static void on_claim(void *owner, int status, const char *response)
 {
     struct worker *worker = owner;
     if (check_status(worker, status, response)) {
-        worker->served_at = network_now_ms();
-        if (strstr(response, "\"token\"") != NULL) worker->leased_at = worker->served_at;
-        worker->pause_ms = 0;
-        worker->claim_number++;
-        claim(worker);
-    } else if (!worker->has_lost_session) {
-        worker->pause_ms = MIN(MAX(2 * worker->pause_ms, CALL_PAUSE_MS), CALL_PAUSE_MS_MAX);
-        transport_sleep(&worker->claims, network_now_ms() + worker->pause_ms, claim);
+        on_jobs(worker, response);
+    } else {
+        back_off(worker, claim);
     }
+}
+
+/* Writes the keys of the next claim, except for wait_ms. */
+static void write_claim(const struct worker *worker, char keys[CLAIM_SIZE])
+{
+    char queue[24];
+    int count = 1;
+    (void)snprintf(queue, sizeof queue, wants_lease(worker) ? "held" : "busy");
+    if (!wants_lease(worker) && !worker->is_busy) {
+        (void)snprintf(queue, sizeof queue, "idle-%d", worker->number % QUEUES);
+        count = CONCURRENCY - is_holder(worker);
+    }
+    (void)snprintf(keys, CLAIM_SIZE,
+                   "\"queues\":[\"%s\"],\"count\":%d,\"session\":\"" SESSION "\",\"number\":%d",
+                   queue, count, worker->number, worker->claim_number);
 }
 
 static void claim(void *owner)
@@ -79,15 +129,48 @@ static void claim(void *owner)
     struct worker *worker = owner;
     struct call call = {"POST /v1/jobs/claim", "", CLAIM_WAIT_MS, CLAIM_WAIT_MS, on_claim};
     if (worker->pause_ms > 0) call.timeout_ms = CALL_TIMEOUT_MS;
-    char queue[24] = "held";
-    int count = 1;
-    if (!is_holder(worker) || worker->leased_at != 0) {
-        (void)snprintf(queue, sizeof queue, "idle-%d", worker->number % QUEUES);
-        count = CONCURRENCY - is_holder(worker);
+    write_claim(worker, call.fields);
+    transport_call(&worker->claims, &call);
+}
+
+static void on_complete(void *owner, int status, const char *response)
+{
+    struct worker *worker = owner;
+    if (status == 400 && !worker->sends_singly) {
+        worker->sends_singly = true;
+        complete(worker);
+        return;
     }
-    (void)snprintf(call.fields, sizeof call.fields,
-                   "\"queues\":[\"%s\"],\"count\":%d,\"session\":\"" SESSION "\",\"number\":%d",
-                   queue, count, worker->number, worker->claim_number);
+    const char *carried = strstr(response, "\"claim\":{\"jobs\"");
+    if (status == 200) {
+        worker->completions++;
+        worker->completed_at = worker->completing_at;
+        worker->is_direct = leader_invites(response);
+    } else if (status == 207 && strstr(response, "\"status\":409") != NULL) {
+        worker->has_lost_lease = true;
+    } else {
+        (void)check_status(worker, status, response);
+        back_off(worker, complete);
+        return;
+    }
+    if (carried != NULL) {
+        on_jobs(worker, carried);
+    } else {
+        claim(worker);
+    }
+}
+
+static void complete(void *owner)
+{
+    struct worker *worker = owner;
+    struct call call = {"POST /v1/jobs/complete", "", 0, CALL_TIMEOUT_MS, on_complete};
+    char keys[CLAIM_SIZE];
+    char carried[CLAIM_SIZE + sizeof ",\"claim\":{}"] = "";
+    write_claim(worker, keys);
+    if (!worker->sends_singly) (void)snprintf(carried, sizeof carried, ",\"claim\":{%s}", keys);
+    (void)snprintf(call.fields, sizeof call.fields, "\"jobs\":[{\"id\":\"%s\",\"token\":\"%s\"}]%s",
+                   worker->job_id, worker->token, carried);
+    worker->completing_at = network_now_ms();
     transport_call(&worker->claims, &call);
 }
 
@@ -143,12 +226,13 @@ static void open_session(void *owner)
     transport_call(worker->is_new ? &worker->claims : &worker->watchdog, &call);
 }
 
-void workers_start(int first, int count, int64_t ramp_ms, enum survey_mode mode)
+void workers_start(int first, int count, int last_busy, int64_t ramp_ms, enum survey_mode mode)
 {
     worker_count = count;
     for (int i = 0; i < count; i++) {
         struct worker *worker = &workers[i];
         *worker = (struct worker){.number = first + i, .claim_number = 1};
+        worker->is_busy = worker->number <= last_busy;
         worker->is_new = mode == SURVEYS_STARTING;
         transport_init(&worker->claims, worker, &timers[i][0], mode);
         transport_init(&worker->watchdog, worker, &timers[i][1], mode);
@@ -176,7 +260,7 @@ void workers_print(int64_t since_ms)
 {
     int64_t recently = network_now_ms() - INT64_C(2) * CLAIM_WAIT_MS;
     struct {
-        int served, renewed, leases, lost_sessions, lost_leases;
+        int served, renewed, leases, lost_sessions, lost_leases, working, direct, completions;
     } sum = {0};
     for (int i = 0; i < worker_count; i++) {
         const struct worker *worker = &workers[i];
@@ -185,10 +269,13 @@ void workers_print(int64_t since_ms)
         sum.leases += worker->leased_at != 0;
         sum.lost_sessions += worker->has_lost_session;
         sum.lost_leases += worker->has_lost_lease;
+        sum.working += worker->completed_at > since_ms;
+        sum.direct += worker->is_direct;
+        sum.completions += worker->completions;
     }
     printf("{\"served\":%d,\"renewed\":%d,\"leases\":%d,\"lost_sessions\":%d,\"lost_leases\":%d,"
-           "\"connects\":%" PRIu64 "}\n",
-           sum.served, sum.renewed, sum.leases, sum.lost_sessions, sum.lost_leases,
-           network_connects());
+           "\"working\":%d,\"direct\":%d,\"completions\":%d,\"connects\":%" PRIu64 "}\n",
+           sum.served, sum.renewed, sum.leases, sum.lost_sessions, sum.lost_leases, sum.working,
+           sum.direct, sum.completions, network_connects());
     (void)fflush(stdout);
 }

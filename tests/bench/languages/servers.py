@@ -91,10 +91,10 @@ class Site:
 
 
 class Cluster:
-    """Nodes with default settings. The packages talk to the two followers, or to the leader as libkathikon does."""
+    """Nodes with default settings. The packages get the URLs of all nodes. With `near`, they reach one follower without a delay."""
 
-    def __init__(self, stack, site, at_leader=False, size=3):
-        nodes = harness.Cluster(size, Path(site.directory()), new_session=True)
+    def __init__(self, stack: contextlib.ExitStack, site: Site, size: int = 3, near: bool = False, program: Path = BUILD / "kathikond") -> None:
+        nodes = harness.Cluster(size, Path(site.directory()), new_session=True, program=program)
         routes = site.routes([port for node in nodes for port in (node.peer_port, node.client_port, node.http_port)])
         members = " ".join(f"{node.id}=127.0.0.1:{routes[node.peer_port]}" for node in nodes)
         for node in nodes:
@@ -102,8 +102,10 @@ class Cluster:
             node.environment.update(site.disk())
         stack.enter_context(nodes)
         self.processes, self.leader = [node.process for node in nodes], nodes.leader()
-        self.contacts = [node for node in nodes if (node is self.leader) == at_leader or size == 1]
-        self.environment = {"KATHIKON_URL": ",".join(f"http://127.0.0.1:{routes[node.http_port]}" for node in self.contacts)}
+        self.followers = [node for node in nodes if node is not self.leader]
+        if near:
+            routes[self.followers[0].http_port] = self.followers[0].http_port
+        self.environment = {"KATHIKON_URL": ",".join(f"http://127.0.0.1:{routes[node.http_port]}" for node in nodes)}
 
     def status(self):
         return self.leader.call("GET", "/v1/cluster")
@@ -114,10 +116,12 @@ class Cluster:
     def finished(self):
         return self.status()["completed_total"]
 
-    def requests(self):
-        """Returns the commands that the packages' nodes have received. Each HTTP request of the benchmark is one command."""
-        pages = (node.call("GET", "/metrics") for node in self.contacts)
-        return sum(int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", page)[1]) for page in pages)
+    def counters(self) -> dict[str, int]:
+        """Returns the commands that the leader has received, those that came through a follower, and the log entries."""
+        leader, *followers = (dict(re.findall(r"(?m)^kathikon_(\w+) (\d+)$", node.call("GET", "/metrics?brief=true")))
+                              for node in (self.leader, *self.followers))
+        return {"requests": int(leader["client_requests_total"]), "entries": int(leader["log_last_index"]),
+                "forwarded": sum(int(follower["client_requests_total"]) for follower in followers)}
 
     def fill(self, count):
         for _ in range(0, count, FILL_JOBS):
@@ -174,9 +178,9 @@ class Redis:
         """Returns a number that grows by one for each job that a worker takes, while no jobs are added."""
         return -self.waiting()
 
-    def requests(self):
+    def counters(self) -> dict[str, int]:
         """Returns the reads from client connections, so a pipeline counts as one request."""
-        return int(re.search(r"total_reads_processed:(\d+)", self.call("INFO stats"))[1])
+        return {"requests": int(re.search(r"total_reads_processed:(\d+)", self.call("INFO stats"))[1])}
 
 
 class Postgres:
@@ -233,6 +237,6 @@ class Postgres:
         """Removes dead rows and updates the planner's statistics, because autovacuum would not start within a short run."""
         self.call(f"vacuum (analyze, index_cleanup on, truncate off) {self.rows.split()[0]}")
 
-    def requests(self) -> int:
-        """Returns 0, because PostgreSQL updates its counters only once a second."""
-        return 0
+    def counters(self) -> dict[str, int]:
+        """Returns 0 requests, because PostgreSQL updates its counters only once a second."""
+        return {"requests": 0}

@@ -16,7 +16,7 @@ from servers import BUILD, ROOT, Cluster, Failure, Postgres, Redis, Site, cpu_us
 
 DRIVERS = "tests/bench/languages/drivers"
 CACHE = ROOT / "build/bench-languages"
-LEAD_IN_S = 0.15  # The start of each slice is not measured.
+LEAD_IN_S = 0.25  # The start of each slice is not measured. After a pause, a package needs 30 responses to be busy again.
 
 
 def output_of(*command, **options):
@@ -52,23 +52,24 @@ def driver(language, tree):
         return ["elixir", "-pa", build / "lib/kathikon/ebin", "-pa", build / "driver", "-e", "Driver.main(System.argv())", "--"]
     if language == "javascript":
         return [installed("conda") / "bin/node", drivers / "javascript.mjs"]
-    return {"python": ["/usr/bin/python3", "-B", drivers / "python.py"], "ruby": ["/usr/bin/ruby", "-W0", drivers / "ruby.rb"]}[language]
+    return {"python": ["/usr/bin/python3", "-B", drivers / "python.py"], "ruby": ["ruby", "-W0", drivers / "ruby.rb"]}[language]
 
 
 class Subject:
     """A driver and its server. A subclass starts the load, and defines jobs(), the counter that measure() reads."""
 
     def __init__(self, stack, row, system):
-        tree, language = ROOT, row.language
+        tree, language, programs = ROOT, row.language, BUILD
         if system == "javascript":
             language, system = system, "kathikon"
         elif system not in ("kathikon", *Redis.LISTS, *Postgres.WAITING):
             tree, system = earlier_tree(system), "kathikon"
+            if row.their_nodes:
+                programs = Path(output_of("tests/bench/build_release.sh", row.their_nodes, text=True).strip())
         self.stack, self.system, self.command = stack, system, [*driver(language, tree), system]
         self.site = (ImitatedSite if row.imitated else Site)(stack)
-        at_leader = row.peer == "libkathikon" and row.concurrency == 1
         if system == "kathikon":
-            self.server = Cluster(stack, self.site, at_leader, row.synced or 3)
+            self.server = Cluster(stack, self.site, row.synced or 3, row.near, programs / "kathikond")
         else:
             self.server = (Redis if system in Redis.LISTS else Postgres)(stack, self.site, system, row.synced)
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("KATHIKON_")}
@@ -116,7 +117,8 @@ class Subject:
         return False
 
     def sample(self):
-        return self.server.requests(), self.jobs(), time.monotonic(), sum(cpu_us(child.pid) for child in self.clients), self.server_us()
+        return {**self.server.counters(), "jobs": self.jobs(), "took": time.monotonic(),
+                "client_us": sum(cpu_us(child.pid) for child in self.clients), "server_us": self.server_us()}
 
     def measure(self, seconds):
         """Runs the load for one slice. Returns its rate as `value`, and its costs per job."""
@@ -124,12 +126,12 @@ class Subject:
         time.sleep(LEAD_IN_S)
         syncs, before = self.site.syncs(), self.sample()
         time.sleep(seconds)
-        wait_for(f"a job of {self.system}", lambda: self.check() or self.jobs() > before[1] or self.is_starved())
-        requests, jobs, took, client_us, server_us = (new - old for old, new in zip(before, self.sample()))
+        wait_for(f"a job of {self.system}", lambda: self.check() or self.jobs() > before["jobs"] or self.is_starved())
+        costs = {name: total - before[name] for name, total in self.sample().items()}
+        jobs, took = costs.pop("jobs"), costs.pop("took")
         disks = {"sync_ms": self.site.sync_ms(syncs)} if syncs else {}
         self.set_running(False)
         self.settle()
-        costs = {"client_us": client_us, "server_us": server_us, "requests": requests}
         return {"value": jobs / took, **disks, **{name: total / max(jobs, 1) for name, total in costs.items()}}
 
 

@@ -18,12 +18,16 @@ def print_title(*cells):
 
 def describe(line):
     """Returns the workload and the settings that are not Kathikon's defaults."""
+    if line["near"]:
+        return describe({**line, "near": False}) + ", in a follower's zone"
     if line["load"] == "latency":
         return "enqueue to start (p50, lower is better)"
     if line["load"] == "enqueue":
         return "enqueue, 1 caller" if line["concurrency"] == 1 else f"enqueue, {line['concurrency']} callers"
     if line["job_ms"]:
         return f"worker, {line['concurrency']} slots, {line['job_ms']} ms jobs"
+    if line["prefetch"] == line["concurrency"]:
+        return f"worker with `prefetch={line['prefetch']}`"
     if line["prefetch"]:
         return "worker, both sides batching" if line["synced"] else "worker with `prefetch`"
     return "worker" if line["concurrency"] == (10 if line["language"] == "elixir" else 4) else f"worker, {line['concurrency']} slots"
@@ -45,6 +49,7 @@ def costs(side):
     if "requests" not in side:
         return "-"
     return f"{side['client_us']:.0f} + {side['server_us']:.0f} us" + (f", {side['requests']:.3f}" if side["requests"] else "") + (
+        f", {side['entries']:.2f} entries, {side['forwarded'] / side['requests']:.0%} forwarded" if "entries" in side else "") + (
         f", syncs of {side['sync_ms']:.2f} ms" if "sync_ms" in side else "")
 
 
