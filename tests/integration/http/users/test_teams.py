@@ -6,8 +6,9 @@ from api import ApiTest, post, send
 
 
 class TeamsTest(ApiTest):
-    def setUp(self):
-        self.people = People("teams")
+    @classmethod
+    def setUpClass(cls):
+        cls.people = People("teams")
 
     def user(self, name, *rights):
         return bearer(self.people.make(name, *rights))
