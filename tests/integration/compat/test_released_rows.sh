@@ -44,6 +44,8 @@ core)
 current)
   cp -r client deploy "$tree"
   sed -i s/Kathikon::Commit/Kathikon::Transactions/ "$suite/runtimes/ruby.rb" # The runtime patches this internal class.
+  # The release's proxy does not know carried claims. It drops them, so that the workers repeat every claim where its rules apply.
+  sed -i 's/^\( *\)rows = request.get("jobs", \[\])$/\1head, body = with_body(head, request) if request.pop("claim", None) else (head, body)\n&/' "$suite/proxy.py"
   # These rows test a behavior that was removed on purpose. So do the last two steps of a row that ends with advice to upgrade the node.
   omitted='^(compat, |bulk actions below|cancel a job that fails meanwhile)'
   # These rows expect a warning, or an outcome that hides a stop, a rollback or an unsavable step.

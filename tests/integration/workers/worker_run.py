@@ -215,7 +215,7 @@ class Run:
             if not await within(PATIENCE, has_lost_its_worker):
                 raise AssertionError("the job does not report a lost worker")
         elif step == "recover":
-            proxy.rules.clear()
+            proxy.recover()
         elif step == "heartbeats pass":
             wanted = proxy.heartbeats + 3
 
