@@ -25,9 +25,11 @@ const (
 type coalescer struct {
 	client *Client
 	path   string
+	carry  func() *cargo // returns a claim for the request that leaves now; nil except for completions
 
 	mu       sync.Mutex
 	inFlight int
+	carriers int // requests in flight with a claim; at most one, so that a stalled download leaves a sender free
 	pauses   int
 	waiting  []*row
 	hold     *time.Timer // ends the wait of those rows; nil if no row waits
@@ -58,14 +60,8 @@ func (s *coalescer) call(ctx context.Context, single request, body []byte, respo
 		return c.call(ctx, single, response)
 	}
 	start := time.Now()
-	s.mu.Lock()
-	if s.inFlight < maxInFlight && s.pauses == 0 {
-		s.inFlight++
-		defer s.countDown(&s.inFlight)
-		s.mu.Unlock()
-		return c.call(ctx, single, response)
-	}
 	own := &row{body: body, done: make(chan struct{}), err: errWaiting}
+	s.mu.Lock()
 	s.waiting = append(s.waiting, own)
 	s.dispatch()
 	s.mu.Unlock()
@@ -120,6 +116,13 @@ func (s *coalescer) pause() (resume func()) {
 	}
 }
 
+// backlog returns the number of waiting rows.
+func (s *coalescer) backlog() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.waiting)
+}
+
 // countDown decrements the counter, and sends the rows that need not wait anymore.
 func (s *coalescer) countDown(counter *int) {
 	s.mu.Lock()
@@ -160,34 +163,49 @@ func (s *coalescer) sendWaiting() {
 	}
 	rows := s.waiting[:count]
 	s.waiting = append([]*row(nil), s.waiting[count:]...)
-	if s.inFlight++; count == 1 {
+	var claim *cargo
+	if s.carry != nil && s.carriers == 0 && size < maxCarrierBytes {
+		claim = s.carry()
+	}
+	if s.inFlight++; claim != nil {
+		s.carriers++
+	} else if count == 1 {
 		rows[0].isLone = true
 		close(rows[0].done) // a lone row uses the single route
 		return
 	}
 	go func() {
-		s.send(rows, size)
+		claimed := s.send(rows, size, claim)
 		for _, one := range rows {
 			close(one.done)
 		}
-		s.countDown(&s.inFlight)
+		if s.countDown(&s.inFlight); claim != nil {
+			s.countDown(&s.carriers)
+			claim.deliver(claimed)
+		}
 	}()
 }
 
-// send sends rows, whose bodies have size bytes in total, and stores their results.
-func (s *coalescer) send(rows []*row, size int) {
-	body := append(make(rawJSON, 0, size+len(rows)+16), `{"jobs":[`...)
+// send sends rows, whose bodies have size bytes in total, and stores their results. It returns the jobs of the
+// claim, or nil.
+func (s *coalescer) send(rows []*row, size int, claim *cargo) []jobRecord {
+	body := append(make(rawJSON, 0, size+len(rows)+256), `{"jobs":[`...)
 	for _, one := range rows {
 		body = append(append(body, one.body...), ',')
 	}
-	body = append(body[:len(body)-1], "]}"...)
+	if body[len(body)-1] = ']'; claim != nil {
+		text, _ := encode(claim.body) // strings and numbers always encode
+		body = append(append(body, `,"claim":`...), text...)
+	}
+	body = append(body, '}')
 	var response struct {
 		Jobs []struct {
 			receipt
 			problem
 		}
+		Claim struct{ Jobs []jobRecord }
 	}
-	c, at := s.client, s.client.nodeIndex.Load()
+	c, at := s.client, s.client.firstNode()
 	shared := request{method: http.MethodPost, path: s.path, body: body, once: true}
 	err := c.call(context.Background(), shared, &response)
 	if err == nil && len(response.Jobs) != len(rows) {
@@ -197,7 +215,7 @@ func (s *coalescer) send(rows []*row, size int) {
 		for _, one := range rows {
 			one.err, one.maybeDone = err, asError(err).Kind == nil || errors.Is(err, ErrOutcomeUnknown)
 		}
-		return
+		return nil
 	}
 	for i, result := range response.Jobs {
 		if result.Status == 0 {
@@ -210,4 +228,5 @@ func (s *coalescer) send(rows []*row, size int) {
 			c.moveOn(at)
 		}
 	}
+	return response.Claim.Jobs
 }

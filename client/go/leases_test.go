@@ -48,18 +48,22 @@ func (s leaseStep) apply(t *testing.T, l *leases) []action {
 	return nil
 }
 
-func TestLeasesFollowTheSharedTable(t *testing.T) {
-	var rows []struct {
-		Name  string
-		Steps []leaseStep
-	}
-	text, err := os.ReadFile("../../tests/integration/workers/leases.json")
+// readTable returns the rows of a table that all packages share.
+func readTable[Row any](t *testing.T, name string) (rows []Row) {
+	text, err := os.ReadFile("../../tests/integration/workers/" + name)
 	if err != nil {
 		t.Fatal(err)
 	} else if err = json.Unmarshal(text, &rows); err != nil || len(rows) == 0 {
 		t.Fatal("cannot read the rows:", err)
 	}
-	for _, row := range rows {
+	return rows
+}
+
+func TestLeasesFollowTheSharedTable(t *testing.T) {
+	for _, row := range readTable[struct {
+		Name  string
+		Steps []leaseStep
+	}](t, "leases.json") {
 		l := newLeases()
 		for i, step := range row.Steps {
 			var got []string

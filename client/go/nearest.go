@@ -18,12 +18,15 @@ const (
 	notReady       = time.Hour              // the response time of a node that fails a probe
 )
 
-// noteSuccess starts a survey if one is due.
-func (c *Client) noteSuccess() {
+// noteSuccess records a node's response, and starts a search for the leader or a survey if one is due.
+func (c *Client) noteSuccess(from int32, invites bool) {
 	if len(c.nodes) == 1 || c.config.HTTP != nil {
 		return
 	}
 	now, due := uptime(), c.surveyAt.Load()
+	if c.leader.noteResponse(from, invites, now) {
+		go c.searchLeader(c.nodeIndex.Load())
+	}
 	if due == 0 {
 		c.surveyAt.CompareAndSwap(0, int64(now+firstSurvey))
 	} else if int64(now) >= due && c.surveyAt.CompareAndSwap(due, int64(now+surveyInterval)) {
@@ -44,7 +47,7 @@ func (c *Client) needsSurvey(at int32) bool {
 }
 
 func (c *Client) survey(at int32) {
-	own := c.timeNode(c.nodes[at])
+	own := c.timeNode(c.nodes[at], false)
 	if own < nearEnough || own == notReady {
 		return
 	}
@@ -52,25 +55,40 @@ func (c *Client) survey(at int32) {
 	for i, other := range c.nodes {
 		if int32(i) == at {
 			continue
-		} else if took := c.timeNode(other); took < best {
+		} else if took := c.timeNode(other, false); took < best {
 			nearest, best = int32(i), took
 		}
 	}
 	// This process may have been busy during the first measurement.
-	if 2*best < own && 2*best < c.timeNode(c.nodes[at]) {
+	if 2*best < own && 2*best < c.timeNode(c.nodes[at], false) {
 		c.nodeIndex.CompareAndSwap(at, nearest)
 	}
 }
 
-// timeNode returns a node's shortest response time on a separate connection, or notReady.
-func (c *Client) timeNode(to *node) time.Duration {
+// searchLeader looks for another node that invites the client.
+func (c *Client) searchLeader(home int32) {
+	for i, other := range c.nodes {
+		if int32(i) == home {
+			continue
+		} else if took := c.timeNode(other, true); took != notReady {
+			c.leader.found(int32(i), took, c.timeNode(c.nodes[home], false))
+			return
+		}
+	}
+}
+
+// timeNode returns a node's shortest response time on a separate connection. It returns notReady if the node is not
+// ready, or if it must invite the client and does not.
+func (c *Client) timeNode(to *node, mustInvite bool) time.Duration {
 	separate := c.http.Transport.(*http.Transport).Clone()
 	defer separate.CloseIdleConnections()
 	best := notReady
 	for i := 0; i < probesPerNode; i++ {
 		start := time.Now()
-		if !c.isReady(separate, to) {
+		if isReady, invites := c.probe(separate, to); !isReady {
 			c.streak.Store(0)
+			return notReady
+		} else if mustInvite && !invites {
 			return notReady
 		}
 		best = shortest(best, time.Since(start))
@@ -78,21 +96,25 @@ func (c *Client) timeNode(to *node) time.Duration {
 	return best
 }
 
-func (c *Client) isReady(through *http.Transport, to *node) bool {
+func (c *Client) probe(through *http.Transport, to *node) (isReady, invites bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 	defer cancel()
 	probe, err := http.NewRequestWithContext(ctx, http.MethodGet, to.url+"/readyz", nil)
 	if err != nil {
-		return false
+		return false, false
 	}
 	if cluster := c.cluster.get(); cluster != "" {
 		probe.Header.Set(clusterHeader, cluster)
 	}
 	response, err := through.RoundTrip(probe)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer response.Body.Close()
 	_, err = readBody(response)
-	return err == nil && response.StatusCode == http.StatusOK
+	return err == nil && response.StatusCode == http.StatusOK, hasInvitation(response)
+}
+
+func hasInvitation(response *http.Response) bool {
+	return response.Header.Get("Kathikon-Direct") == "true"
 }

@@ -26,6 +26,6 @@ func TestSurveysAreRareUntilTheNodeChangesOrAProbeFails(t *testing.T) {
 	expect(0, "[1 2 3 13]")
 	expect(0, "[3 13]")
 	expect(1, "[1 2 3 13]")
-	c.timeNode(&node{url: unready.URL})
+	c.timeNode(&node{url: unready.URL}, false)
 	expect(1, "[1 2 3 13]")
 }

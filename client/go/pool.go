@@ -63,7 +63,7 @@ func newPool(ctx context.Context, w *Worker, e *engine, index int) *pool {
 	p.claimer = claimer{pool: p, claims: claims{limit: 1}, prefetch: prefetcher{limit: w.Prefetch}, wait: claimWait}
 	p.slots = slots{pool: p}
 	p.reporter = reporter{p, map[string]*coalescer{
-		"complete": {client: w.client, path: "/v1/jobs/complete"},
+		"complete": {client: w.client, path: "/v1/jobs/complete", carry: p.claimer.carry},
 		"release":  {client: w.client, path: "/v1/jobs/release"},
 	}, make(chan struct{}, maxLargeRetries)}
 	return p

@@ -47,8 +47,8 @@ func (n *node) silentFor() time.Duration { return uptime() - time.Duration(n.hea
 
 // tryWatched returns the results of try, which sends a request to the node with this index. If that
 // node is silent and another one responds, tryWatched interrupts try and selects the other node.
-func (c *Client) tryWatched(ctx context.Context, at int32, isLongPoll, mustStay bool, try func(context.Context) ([]byte, bool, error)) (
-	text []byte, sent bool, err error) {
+func (c *Client) tryWatched(ctx context.Context, at int32, isLongPoll, mustStay bool, try func(context.Context) (reply, bool, error)) (
+	got reply, sent bool, err error) {
 	if len(c.nodes) == 1 || mustStay {
 		return try(ctx)
 	}
@@ -70,11 +70,11 @@ func (c *Client) tryWatched(ctx context.Context, at int32, isLongPoll, mustStay 
 		}
 	})
 	defer watch.Stop()
-	text, sent, err = try(watched)
+	got, sent, err = try(watched)
 	if _, hasResponded := err.(*Error); err != nil && !hasResponded && watched.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf("%s %w", c.nodes[at].url, errSilent)
 	}
-	return text, sent, err
+	return got, sent, err
 }
 
 // findReplacement returns the index of a node that responds while the given node stays silent. If

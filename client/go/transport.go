@@ -88,8 +88,7 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 	until := time.Now().Add(r.wait + r.timeout)
 	var last error
 	first := c.nodeIndex.Load()
-	for failed := 0; ; failed++ {
-		at := c.nodeIndex.Load()
+	for failed, at := 0, c.firstNode(); ; failed, at = failed+1, c.nodeIndex.Load() {
 		left := time.Until(until)
 		tryTimeout := shortest(left, r.timeout)
 		held := left - tryTimeout
@@ -104,14 +103,14 @@ func (c *Client) call(ctx context.Context, r request, response any) (err error) 
 			return err
 		}
 		// An upload can delay the health checks of its own node, so they move it only once.
-		text, sent, err := c.tryWatched(ctx, at, r.wait > 0, isUpload && hasMoved, func(ctx context.Context) ([]byte, bool, error) {
+		got, sent, err := c.tryWatched(ctx, at, r.wait > 0, isUpload && hasMoved, func(ctx context.Context) (reply, bool, error) {
 			return c.try(ctx, c.nodes[at], r, header, body, held, tryTimeout)
 		})
 		hasMoved = hasMoved || errors.Is(err, errSilent)
 		var apiErr *Error
 		if err == nil {
-			c.noteSuccess()
-			return decode(text, response)
+			c.noteSuccess(at, got.invites)
+			return decode(got.text, response)
 		} else if errors.As(err, &apiErr) && !apiErr.isRetryable() {
 			if apiErr.Status != http.StatusUnauthorized || r.once || hasChangedToken || !c.hasNewToken(header) {
 				return err
@@ -144,8 +143,15 @@ func (c *Client) hasNewToken(header http.Header) bool {
 	return auth != nil && auth[0] != header.Get("Authorization")
 }
 
-// moveOn makes all calls use the next node, unless another call has already left this one.
-func (c *Client) moveOn(from int32) { c.nodeIndex.CompareAndSwap(from, (from+1)%int32(len(c.nodes))) }
+// firstNode returns the index of the node at which a call starts.
+func (c *Client) firstNode() int32 { return c.leader.start(c.nodeIndex.Load(), uptime()) }
+
+// moveOn makes all calls leave a node, unless another call has already done so. They go from the leader to the home,
+// and from the home to the next node.
+func (c *Client) moveOn(from int32) {
+	c.leader.leave(from, uptime())
+	c.nodeIndex.CompareAndSwap(from, (from+1)%int32(len(c.nodes)))
+}
 
 // timeForOneTry returns the part of the remaining time that a node gets, after the given number of
 // failed tries. The node may hang, so the rest is left for any other node.
@@ -180,14 +186,23 @@ func (c *Client) pauseAfter(failed int) time.Duration {
 		return 0
 	}
 	half := shortest(25*time.Millisecond<<clamp(failed/len(c.nodes)-1, 0, 5), time.Second/2)
-	return half + half*time.Duration(time.Now().UnixMicro()%100)/100 // the clock provides the jitter
+	return half + time.Duration(jitter()*float64(half))
 }
 
-// try sends the request to one node and returns the response body. The node must respond within the
+// jitter returns a number between 0 and 1 from the clock, because math/rand is unseeded before Go 1.20.
+func jitter() float64 { return float64(time.Now().UnixMicro()%100) / 100 }
+
+// reply is a node's successful response.
+type reply struct {
+	text    []byte
+	invites bool // the node is the leader, and has capacity for busy clients
+}
+
+// try sends the request to one node and returns its reply. The node must respond within the
 // long-poll time (held) plus tryTimeout. sent reports whether the node may have received the
 // request. Any error other than an *Error means that no node responded.
 func (c *Client) try(ctx context.Context, node *node, r request, header http.Header, body []byte, held, tryTimeout time.Duration) (
-	text []byte, sent bool, err error) {
+	got reply, sent bool, err error) {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, held+or(r.upload, tryTimeout))
 	defer cancel()
@@ -203,7 +218,7 @@ func (c *Client) try(ctx context.Context, node *node, r request, header http.Hea
 	path, own, _ := strings.Cut(r.path, "?")
 	message, err := http.NewRequestWithContext(ctx, r.method, node.url+path+query+"&"+own, bytes.NewReader(body))
 	if err != nil {
-		return nil, false, invalid("path", "%v", err)
+		return got, false, invalid("path", "%v", err)
 	}
 	message.Header = header.Clone()
 	if r.upload > 0 {
@@ -213,6 +228,7 @@ func (c *Client) try(ctx context.Context, node *node, r request, header http.Hea
 	if cluster != "" {
 		message.Header[clusterHeader] = []string{cluster}
 	}
+	var text []byte
 	response, err := c.http.Do(message)
 	if err == nil {
 		defer response.Body.Close()
@@ -229,7 +245,7 @@ func (c *Client) try(ctx context.Context, node *node, r request, header http.Hea
 		if isSilent && link.isOpen.Load() && cluster == "" { // a node delays its response to a failed login
 			err = fmt.Errorf("%w; the access token may be missing or wrong", err)
 		}
-		return nil, link.isOpen.Load(), err
+		return got, link.isOpen.Load(), err
 	}
 	// Use the content type to distinguish a node's response from a proxy's page. Every /v1 route
 	// except the backup returns JSON. Metrics and health checks do not.
@@ -247,16 +263,16 @@ func (c *Client) try(ctx context.Context, node *node, r request, header http.Hea
 				c.abandon(message.URL.Hostname(), link)
 			}
 		}
-		return nil, true, apiErr
+		return got, true, apiErr
 	} else if response.StatusCode < 300 && (isJSON(response) || !strings.HasPrefix(path, "/v1/") || path == "/v1/cluster/backup") {
 		node.noteResponse()
 		c.cluster.confirm(response.Header.Get(clusterHeader))
 		if response.StatusCode == http.StatusMultiStatus && c.mayHaveSeveralAddresses(node) && hasRetryableRow(text) {
 			c.abandon(message.URL.Hostname(), link)
 		}
-		return text, true, nil
+		return reply{text, hasInvitation(response)}, true, nil
 	}
-	return nil, true, fmt.Errorf("%s: HTTP status %s did not come from a node", node.url, response.Status)
+	return got, true, fmt.Errorf("%s: HTTP status %s did not come from a node", node.url, response.Status)
 }
 
 // hasRetryableRow reports whether another node may be able to serve a failed row of a bulk response.
