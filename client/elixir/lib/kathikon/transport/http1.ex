@@ -86,7 +86,7 @@ defmodule Kathikon.HTTP do
           await(receive_within, max(ms - (now() - began), 0), silence)
 
         {:leave, node} ->
-          Nodes.put({:first, silence.client.nodes}, node)
+          Nodes.move(silence.client.nodes, silence.node, node)
           {:error, :timeout}
       end
     end

@@ -3,7 +3,7 @@ defmodule Kathikon.Nearest do
   # Latency-based node selection. While a client is in use, it times its nodes in the background, and
   # moves to a node that is twice as near. Clients that are equally far from all nodes stay spread
   # over them.
-  alias Kathikon.{Client, HTTP, Nodes}
+  alias Kathikon.{Client, HTTP, Leader, Nodes}
 
   # A program that uses its client for less time sends no probes.
   @first_ms 1000
@@ -19,10 +19,8 @@ defmodule Kathikon.Nearest do
   @probes 3
   @probe_timeout_ms 2000
 
-  # Starts a survey if one is due. `node` has just served a request.
+  # Starts a survey if one is due. `node` is the home.
   @spec note_success(Client.t(), map(), integer()) :: term()
-  def note_success(%{nodes: [_]}, _, _), do: nil
-
   def note_success(%{nodes: nodes} = client, node, now) do
     {due, ms} = Nodes.get({:survey, nodes}) || tap({now + @first_ms, @first_ms}, &Nodes.put({:survey, nodes}, &1))
 
@@ -47,20 +45,34 @@ defmodule Kathikon.Nearest do
          [{best, nearest} | _] when 2 * best < own <- Enum.sort(times),
          # This VM may have been busy during the first measurement.
          true <- 2 * best < (time(client, current) || own),
-         ^current <- Nodes.get({:first, nodes}),
-         do: Nodes.put({:first, nodes}, nearest)
+         do: Nodes.move(nodes, current, nearest)
   end
 
-  # Returns a node's shortest response time in microseconds, or nil if the node is not ready.
-  defp time(client, node) do
+  # Looks for another node that invites the client.
+  @spec search_leader(Client.t(), map()) :: term()
+  def search_leader(%{nodes: nodes} = client, home) do
+    with {node, us} <- Enum.find_value(Nodes.others(nodes, home), &if(us = time(client, &1, true), do: {&1, us})),
+         do: Leader.found(nodes, node, us, time(client, home) || us)
+  end
+
+  # Returns whether a response's headers invite busy clients.
+  @spec invites?(map()) :: boolean()
+  def invites?(headers), do: headers["kathikon-direct"] == "true"
+
+  # Returns a node's shortest response time in microseconds, or nil if the node is not ready, or if it must invite
+  # the client and does not.
+  defp time(client, node, must_invite \\ false) do
     headers = if cluster = Nodes.get({:cluster, client.nodes}), do: [{"Kathikon-Cluster", cluster}], else: []
 
     Enum.reduce_while(1..@probes, nil, fn number, best ->
       headers = if number == @probes, do: [{"Connection", "close"} | headers], else: headers
 
       case :timer.tc(fn -> HTTP.request(client, node, ["GET", "/readyz", headers, ""], [], @probe_timeout_ms) end) do
-        {us, {:ok, 200, _, _, _}} -> {:cont, min(us, best || us)}
-        _ -> {:halt, not_ready(client)}
+        {us, {:ok, 200, _, got, _}} ->
+          if must_invite and not invites?(got), do: {:halt, nil}, else: {:cont, min(us, best || us)}
+
+        _ ->
+          {:halt, not_ready(client)}
       end
     end)
   rescue

@@ -2,7 +2,10 @@ defmodule Kathikon.Nodes do
   @moduledoc false
   # What this VM has learned about the addresses that it uses. The keys are:
   #
-  # - {:first, nodes}: the node at which the next call starts
+  # - {:first, nodes}: the home node, at which a call starts unless the client uses the leader
+  # - {:leader, nodes}: the node that invites this client while it is busy
+  # - {:drained, nodes}: the monotonic time in ms at which the bucket that measures the client's load is empty
+  # - {:search, nodes}: the earliest monotonic time in ms of the next search for the leader, and the pause after it
   # - {:cluster, nodes}: the id of the cluster behind these addresses
   # - {:heard, node}: the monotonic time in ms of the node's latest response
   # - {:addresses, node}: the IP addresses from the latest successful lookup of the node's host name
@@ -36,6 +39,10 @@ defmodule Kathikon.Nodes do
 
   @spec delete(tuple()) :: true
   def delete(key), do: :ets.delete(__MODULE__, key)
+
+  # Changes the home node, unless another call has already left `from`, or `from` is only the leader.
+  @spec move([map()], map(), map()) :: term()
+  def move(nodes, from, to), do: if(get({:first, nodes}) == from, do: put({:first, nodes}, to))
 
   # Returns the other nodes, starting with the one that follows `node` in the list.
   @spec others([map()], map()) :: [map()]

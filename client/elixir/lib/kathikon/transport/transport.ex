@@ -4,7 +4,7 @@ defmodule Kathikon.Transport do
   # request is idempotent. The cluster recognizes a repeated creation by its id, a repeated claim by
   # its sequence number, and a repeated outcome by its lease token.
   require Logger
-  alias Kathikon.{Client, Connector, Context, Error, HTTP, Job, JSON, Nearest, Nodes, Sandbox, Silence}
+  alias Kathikon.{Client, Connector, Context, Error, HTTP, Job, JSON, Leader, Nearest, Nodes, Sandbox, Silence}
 
   # The delay after every node has failed, which doubles up to the maximum.
   @pause_ms 50
@@ -69,16 +69,17 @@ defmodule Kathikon.Transport do
         changed_token: false,
         foreign: %{}
       })
-      |> try_on(first)
+      |> try_on(Leader.start(client.nodes, first, now()))
     else
       {:error, _} = blocked -> {blocked, false}
       fake -> {fake.(method, path, body), false}
     end
   end
 
-  # Returns the body of a bulk request with these encoded rows.
-  @spec bulk_body([String.t()]) :: {String.t(), String.t()}
-  def bulk_body(rows), do: {"application/json", IO.iodata_to_binary([~S({"jobs":[), Enum.intersperse(rows, ?,), "]}"])}
+  # Returns the body of a bulk request with these encoded rows. `more` is the text of further keys.
+  @spec bulk_body([String.t()], iodata()) :: {String.t(), String.t()}
+  def bulk_body(rows, more \\ []),
+    do: {"application/json", IO.iodata_to_binary([~S({"jobs":[), Enum.intersperse(rows, ?,), ?], more, ?}])}
 
   defp first(nodes), do: Nodes.get({:first, nodes}) || tap(Enum.random(nodes), &Nodes.put({:first, nodes}, &1))
 
@@ -164,12 +165,26 @@ defmodule Kathikon.Transport do
     if cluster = headers["kathikon-cluster"], do: Nodes.put({:cluster, nodes}, cluster)
 
     cond do
-      HTTP.unserved?(status, body) -> Nodes.put({:first, nodes}, following(nodes, node))
-      call.failed > 0 -> Nodes.put({:first, nodes}, node)
-      true -> Nearest.note_success(call.client, node, now())
+      tl(nodes) == [] ->
+        nil
+
+      HTTP.unserved?(status, body) ->
+        Leader.leave(nodes, node, now())
+        Nodes.move(nodes, node, following(nodes, node))
+
+      call.failed > 0 ->
+        Nodes.put({:first, nodes}, node)
+
+      true ->
+        note_success(call.client, call.first, node, Nearest.invites?(headers))
     end
 
     {decode(type, body), call.maybe_done}
+  end
+
+  defp note_success(client, home, node, invites) do
+    if Leader.note_response(client.nodes, node, invites, now()), do: spawn(Nearest, :search_leader, [client, home])
+    Nearest.note_success(client, home, now())
   end
 
   # Returns whether the token file has changed since the try was sent. Only a call's first change counts.
@@ -206,6 +221,7 @@ defmodule Kathikon.Transport do
     call = %{call | failed: call.failed + 1, maybe_done: call.maybe_done or sent, last_error: last_error}
     rounds = div(call.failed, length(nodes))
     pause = if rem(call.failed, length(nodes)) == 0, do: pause_ms(rounds, retry_after_ms), else: 0
+    Leader.leave(nodes, node, now())
     next = next_node(call, node)
 
     if now() + pause < call.until do
@@ -229,7 +245,8 @@ defmodule Kathikon.Transport do
   defp following(nodes, node), do: List.first(Nodes.others(nodes, node), node)
 
   # Returns the node to try after a failed one, and makes later calls start there too. On its first
-  # failure, a call follows a health check or another call that has already chosen a different node.
+  # failure, a call goes from the leader to the home, or follows a health check or another call that has already
+  # chosen a different node.
   defp next_node(%{client: %{nodes: nodes}} = call, failed) do
     following = following(nodes, failed)
 

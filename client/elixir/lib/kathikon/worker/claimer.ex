@@ -15,39 +15,71 @@ defmodule Kathikon.Claimer do
   # The claim times out when it is @hung_ms late. Its retry gets twice as long, because all nodes may be slow.
   @overdue_ms 300
   @hung_ms 2000
+  # Completions carry a claim only if the latest claim was filled within this time.
+  @prompt_ms 100
   @pause_ms 100
   @pause_ms_max 5000
   # The cluster's limits for the jobs of one claim and of one session.
   @claim_max 1000
   @held_max 4096
 
-  # `wait_ms_max` is at most half of the shortest lease so far, because a lease is counted from the start of its poll.
-  defstruct [:prefetch, claims: %Claims{}, wait_ms: @busy_wait_ms, wait_ms_max: @wait_ms] ++
-              [pause_ms: @pause_ms, pauses: false]
+  # - wait_ms_max: at most half of the shortest lease so far, because a lease is counted from the start of its poll
+  # - prompt: the latest claim was filled within @prompt_ms
+  # - carried: the number of the claim that waits for a response to completions, and the reference of that response
+  defstruct [:prefetch, :carried, claims: %Claims{}, wait_ms: @busy_wait_ms, wait_ms_max: @wait_ms] ++
+              [pause_ms: @pause_ms, pauses: false, prompt: false]
 
   @type t() :: %__MODULE__{}
 
   # Opens claims for the free slots. Finished jobs count as `held` until their outcomes are stored.
   @spec fill(t(), integer(), non_neg_integer()) :: t()
-  def fill(%{claims: claims, prefetch: prefetch} = c, slots, held) do
+  def fill(c, slots, held), do: if(more = begin(c, slots, held), do: fill(more, slots, held), else: c)
+
+  defp begin(%{claims: claims, prefetch: prefetch} = c, slots, held) do
     free = min(min(slots, @held_max - held) - Claims.reserved(claims), @claim_max)
     extra = min(prefetch.count, min(@claim_max, @held_max - held) - free)
 
     if free > 0 and held < 2 * (prefetch.concurrency + prefetch.count) and Claims.can_begin?(claims),
-      do: fill(%{c | claims: Claims.begin(claims, free, extra)}, slots, held),
-      else: c
+      do: %{c | claims: Claims.begin(claims, free, extra)}
+  end
+
+  # Opens a claim for the completions that leave now, or returns nil if no claim is ready. Returns the claim's body,
+  # and a function that takes its jobs or nil. The caller receives {:carried, reference, result} from that function,
+  # and again with nil when the response is overdue.
+  @spec carry(t(), integer(), non_neg_integer(), map()) :: {Kathikon.Reporter.cargo(), t()} | nil
+  def carry(c, slots, held, body) do
+    if c = c.prompt && c.carried == nil && begin(c, slots, held) do
+      {number, pool, reference, sent} = {c.claims.last, self(), make_ref(), now()}
+      Process.send_after(pool, {:carried, reference, nil}, @overdue_ms)
+      deliver = fn jobs -> send(pool, {:carried, reference, jobs && {:ok, jobs, sent}}) end
+      c = put_in(c.claims.open[number].carried, true)
+      {{body(c, number, body), deliver}, %{c | carried: {number, reference}}}
+    end
+  end
+
+  # Stops waiting for the carried claim, which is then repeated on its own route.
+  @spec recall(t()) :: t()
+  def recall(c), do: %{c | carried: nil, prompt: false}
+
+  # Returns the numbers of the open claims that need their own requests.
+  @spec uncarried(t()) :: [pos_integer()]
+  def uncarried(c), do: for({number, _} <- c.claims.open, not match?({^number, _}, c.carried), do: number)
+
+  defp body(c, number, body) do
+    %{count: count, prefetch: prefetch} = c.claims.open[number]
+    body = Map.merge(body, %{count: count, number: number})
+    if prefetch > 0, do: Map.put(body, :prefetch, prefetch), else: body
   end
 
   # Returns a function that sends an open claim, and the time after which its response is overdue. A retried
   # claim keeps its sequence number and count, so the cluster resends the jobs from a lost response.
   @spec request(t(), pos_integer(), Client.t(), map(), boolean()) :: {(() -> term()), pos_integer(), t()}
   def request(c, number, client, body, quiet) do
-    %{count: count, prefetch: prefetch, extra: extra, overdue: overdue} = c.claims.open[number]
-    wait_ms = if quiet, do: 0, else: if(extra, do: @extra_wait_ms, else: min(c.wait_ms, c.wait_ms_max))
+    %{extra: extra, overdue: overdue, carried: carried} = c.claims.open[number]
+    wait_ms = if quiet or carried, do: 0, else: if(extra, do: @extra_wait_ms, else: min(c.wait_ms, c.wait_ms_max))
     hung_ms = if tl(client.nodes) == [], do: @hung_ms, else: 2 * @hung_ms
     options = [wait: wait_ms, timeout: if(overdue, do: 2 * hung_ms, else: hung_ms)]
-    body = Map.merge(body, %{count: count, number: number})
-    body = if prefetch > 0, do: Map.put(body, :prefetch, prefetch), else: body
+    body = body(c, number, body)
     {fn -> fetch(client, body, options) end, wait_ms + @overdue_ms, put_in(c.claims.open[number].overdue, false)}
   end
 
@@ -90,13 +122,14 @@ defmodule Kathikon.Claimer do
   end
 
   # Closes a claim that has returned jobs, and buffers the extra ones. Returns the lease tokens of the others.
-  @spec finish(t(), pos_integer(), [map()]) :: {[String.t()], t()}
-  def finish(c, number, jobs) do
+  @spec finish(t(), pos_integer(), [map()], integer()) :: {[String.t()], t()}
+  def finish(c, number, jobs, sent) do
     %{count: count, prefetch: wanted} = c.claims.open[number]
     {ordinary, prefetched} = jobs |> Enum.map(& &1["token"]) |> Enum.split(count)
     prefetch = Prefetch.claimed(c.prefetch, prefetched, length(jobs) == count + wanted)
     wait_ms_max = Enum.reduce(jobs, c.wait_ms_max, &min(&2, max(div(&1["lease_ms"], 2), @extra_wait_ms)))
     c = %{c | prefetch: prefetch, claims: Claims.finish(c.claims, number, length(jobs), prefetch), pause_ms: @pause_ms}
+    c = %{c | prompt: length(jobs) >= count and now() < sent + @prompt_ms}
     {ordinary, %{c | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms), wait_ms_max: wait_ms_max}}
   end
 
@@ -111,6 +144,6 @@ defmodule Kathikon.Claimer do
   def pause(c, cause) do
     ms = if cause == :rejected, do: @pause_ms_max, else: c.pause_ms
     Process.send_after(self(), :again, ms)
-    %{c | pauses: true, pause_ms: min(2 * ms, @pause_ms_max)}
+    %{c | pauses: true, prompt: false, pause_ms: min(2 * ms, @pause_ms_max)}
   end
 end

@@ -18,8 +18,15 @@ defmodule Kathikon.Claims do
   # - ample: prefetching is ample
   defstruct open: %{}, last: 0, limit: 1, backlog: false, ample: false
   @type t() :: %__MODULE__{open: %{pos_integer() => claim()}}
-  # `extra` is true if other claims were open when the claim began.
-  @type claim() :: %{count: pos_integer(), prefetch: non_neg_integer(), extra: boolean(), overdue: boolean()}
+  # `extra` is true if other claims were open when the claim began. `carried` is true if completions
+  # carried its first try.
+  @type claim() :: %{
+          count: pos_integer(),
+          prefetch: non_neg_integer(),
+          extra: boolean(),
+          overdue: boolean(),
+          carried: boolean()
+        }
 
   @spec reserved(t()) :: non_neg_integer()
   def reserved(c), do: Enum.sum(for {_, claim} <- c.open, do: claim.count)
@@ -37,7 +44,7 @@ defmodule Kathikon.Claims do
     # Other claims may reserve all other slots.
     share = if Enum.any?(c.open, fn {_, other} -> other.prefetch > 0 end), do: 0, else: min(wanted, count)
     prefetch = if c.ample, do: wanted, else: share
-    claim = %{count: count, prefetch: prefetch, extra: c.open != %{}, overdue: false}
+    claim = %{count: count, prefetch: prefetch, extra: c.open != %{}, overdue: false, carried: false}
     %{c | last: c.last + 1, open: Map.put(c.open, c.last + 1, claim)}
   end
 

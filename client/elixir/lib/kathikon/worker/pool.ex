@@ -121,6 +121,11 @@ defmodule Kathikon.Pool do
   def handle_info({:overdue, number, pid}, s) when :erlang.map_get({:claim, number}, s.tasks) == pid,
     do: next(heartbeat(put_in(s.claimer.claims.open[number].overdue, true)))
 
+  def handle_info({:carried, reference, result}, %{claimer: %{carried: {number, reference}}} = s) do
+    s = %{s | claimer: Claimer.recall(s.claimer)}
+    next(if result, do: done({:claim, number}, result, s), else: s)
+  end
+
   def handle_info({:progress, token, update}, s), do: next(send_progress(put_in(s.progress[token], update), token))
   def handle_info(_, s), do: {:noreply, s}
 
@@ -140,7 +145,7 @@ defmodule Kathikon.Pool do
        when (reason == nil or (s.quiet and reason in [:normal, :shutdown])) and s.route != nil do
     if s.opened do
       claimer = if s.quiet, do: claimer, else: Claimer.fill(claimer, s.slots.free, map_size(s.leases.held))
-      unsent = for {number, _} <- claimer.claims.open, not is_map_key(s.tasks, {:claim, number}), do: number
+      unsent = for number <- Claimer.uncarried(claimer), not is_map_key(s.tasks, {:claim, number}), do: number
       Enum.reduce(unsent, %{s | claimer: claimer}, &claim/2)
     else
       if s.quiet or is_map_key(s.tasks, :open), do: s, else: open(s)
@@ -150,23 +155,35 @@ defmodule Kathikon.Pool do
   defp maybe_claim(s), do: s
 
   defp claim(number, s) do
-    body = %{queues: s.queues, session: s.session}
-    {request, overdue_ms, claimer} = Claimer.request(s.claimer, number, s.client, body, s.quiet)
+    {request, overdue_ms, claimer} = Claimer.request(s.claimer, number, s.client, claim_body(s), s.quiet)
     s = start(%{s | claimer: claimer}, {:claim, number}, request)
     Process.send_after(self(), {:overdue, number, s.tasks[{:claim, number}]}, overdue_ms)
     s
   end
 
-  # Abandons the requests of the selected claims, which are resent with the same sequence numbers.
-  defp drop_claims(s, which \\ & &1) do
+  defp claim_body(s), do: %{queues: s.queues, session: s.session}
+
+  # Returns a claim for the completions that leave now, and the new claimer.
+  defp carry(s) do
+    ready =
+      s.opened and not s.quiet and s.exit_reason == nil and not s.claimer.pauses and Reporter.can_carry?(s.reporter)
+
+    (ready && Claimer.carry(s.claimer, s.slots.free, map_size(s.leases.held), claim_body(s))) || {nil, s.claimer}
+  end
+
+  # Abandons the requests of the selected claims, which are resent with the same sequence numbers. A request with
+  # completions continues.
+  defp drop_claims(s, which) do
     tags = for {number, claim} <- s.claimer.claims.open, which.(claim), do: {:claim, number}
     {dropped, tasks} = Map.split(s.tasks, tags)
     for {_, pid} <- dropped, do: Process.exit(pid, :kill)
     %{s | tasks: tasks}
   end
 
+  defp drop_all_claims(s), do: %{drop_claims(s, & &1) | claimer: Claimer.recall(s.claimer)}
+
   # Stops claiming jobs. Running jobs continue.
-  defp go_quiet(s), do: if(s.quiet, do: s, else: %{drop_claims(s) | quiet: true})
+  defp go_quiet(s), do: if(s.quiet, do: s, else: %{drop_all_claims(s) | quiet: true})
 
   # ---- Results of the linked processes ----
 
@@ -182,7 +199,7 @@ defmodule Kathikon.Pool do
   defp done(:declare, result, s), do: %{s | declared: match?({:ok, %{"tasks" => _}}, result)}
 
   defp done({:claim, number}, {:ok, jobs, sent}, s) do
-    {ordinary, claimer} = Claimer.finish(s.claimer, number, jobs)
+    {ordinary, claimer} = Claimer.finish(s.claimer, number, jobs, sent)
     s = %{s | claimer: claimer, leases: Enum.reduce(jobs, s.leases, &hold(&1, &2, s, sent)), refused_at: nil}
     Enum.reduce(ordinary, heartbeat_after(s, sent), if(s.quiet, do: &release/2, else: &run/2))
   end
@@ -280,7 +297,8 @@ defmodule Kathikon.Pool do
 
   defp reset_session(s) do
     # Ignore pending claims and heartbeats from the lost session.
-    tasks = Map.filter(drop_claims(s).tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :heartbeat end)
+    s = drop_all_claims(s)
+    tasks = Map.filter(s.tasks, fn {tag, _} -> is_tuple(tag) and elem(tag, 0) != :heartbeat end)
     s = %{s | tasks: tasks, session: Job.new_id(), opened: false, claimer: %{s.claimer | claims: %Claims{}}}
     carry_out(Leases.lose_session(s.leases), s)
   end
@@ -398,9 +416,12 @@ defmodule Kathikon.Pool do
   defp stopping?(s), do: Signals.announced?() or :atomics.get(s.stopping, 1) == 1
 
   defp send_reports(s) do
-    case Reporter.next(s.reporter, s.client) do
-      nil -> s
-      {number, request, reporter} -> send_reports(start(%{s | reporter: reporter}, {:reports, number}, request))
+    if Reporter.ready?(s.reporter) do
+      {cargo, claimer} = carry(s)
+      {number, request, reporter} = Reporter.next(s.reporter, s.client, cargo)
+      send_reports(start(%{s | reporter: reporter, claimer: claimer}, {:reports, number}, request))
+    else
+      s
     end
   end
 

@@ -9,25 +9,44 @@ defmodule Kathikon.Reporter do
   @rows_max 256
   @bytes_max 1_048_576
   @upload_ms_max 80_000
+  # A larger request would delay a claim, so it carries none.
+  @carrier_bytes_max 16_384
+  # The size of a row without its result.
+  @row_bytes 80
 
   # - waiting: the unsent reports, newest first
   # - sent: the reports in flight, by the number of their request
-  defstruct waiting: [], sent: %{}, number: 0
+  # - carrier: the number of the latest request with a claim
+  defstruct waiting: [], sent: %{}, number: 0, carrier: nil
   @type t() :: %__MODULE__{}
   @type report() :: {id :: String.t(), token :: String.t(), Outcome.t()}
+  # The body of a claim that completions carry, and a function that takes its jobs, or nil if there is no usable response.
+  @type cargo() :: {map(), ([map()] | nil -> term())}
 
   @spec add(t(), report()) :: t()
   def add(r, report), do: %{r | waiting: [report | r.waiting]}
 
-  # Returns the number of the next request and a function that sends it, or nil if none can start.
-  # The function sends each error to the calling process as a :trouble message.
-  @spec next(t(), Client.t()) :: {integer(), (() -> {:ok, [String.t()]}), t()} | nil
-  def next(r, _) when r.waiting == [] or map_size(r.sent) >= @requests_max, do: nil
+  # Returns whether a request can start.
+  @spec ready?(t()) :: boolean()
+  def ready?(r), do: r.waiting != [] and map_size(r.sent) < @requests_max
 
-  def next(%{number: number} = r, client) do
+  # Returns whether the next request may carry a claim. Only one does, so that a stalled download leaves a sender free.
+  @spec can_carry?(t()) :: boolean()
+  def can_carry?(r), do: not is_map_key(r.sent, r.carrier) and small_completions?(r.waiting, @carrier_bytes_max)
+
+  defp small_completions?([{_, _, {:complete, fields}} | rest], room) when room > 0,
+    do: small_completions?(rest, room - @row_bytes - :erlang.external_size(fields))
+
+  defp small_completions?(reports, room), do: reports == [] and room > 0
+
+  # Returns the number of the next request and a function that sends it.
+  # The function sends each error to the calling process as a :trouble message.
+  @spec next(t(), Client.t(), cargo() | nil) :: {integer(), (() -> {:ok, [String.t()]}), t()}
+  def next(%{number: number} = r, client, cargo) do
     {waiting, reports} = Enum.split(r.waiting, -@rows_max)
     pool = self()
-    request = fn -> {:ok, send_all(Enum.reverse(reports), client, pool)} end
+    request = fn -> {:ok, send_all(Enum.reverse(reports), client, pool, cargo)} end
+    r = if cargo, do: %{r | carrier: number}, else: r
     {number, request, %{r | waiting: waiting, sent: Map.put(r.sent, number, reports), number: number + 1}}
   end
 
@@ -40,16 +59,32 @@ defmodule Kathikon.Reporter do
     {stored, Enum.reject(reports, &(elem(&1, 1) in confirmed)), %{r | sent: sent}}
   end
 
-  defp send_all(reports, client, pool) do
+  defp send_all(reports, client, pool, cargo) do
     for {verb, rows} <- Enum.group_by(reports, fn {_, _, {verb, _}} -> verb end, &row/1),
         chunk <- Job.chunk_lines(rows, @rows_max, @bytes_max),
         {tokens, lines} = Enum.unzip(chunk),
-        {token, result} <- Enum.zip(tokens, post(client, "/v1/jobs/#{verb}", lines, pool, 100)),
+        {token, result} <-
+          Enum.zip(tokens, carry(client, lines, cargo) || post(client, "/v1/jobs/#{verb}", lines, pool, 100)),
         not is_map_key(result, "status"),
         do: token
   end
 
   defp row({id, token, {_, fields}}), do: {token, JSON.encode!(Map.merge(fields, %{id: id, token: token}))}
+
+  # Tries the completions once together with a claim. Returns the rows of the response, or nil.
+  defp carry(_, _, nil), do: nil
+
+  defp carry(client, lines, {claim, deliver}) do
+    body = Transport.bulk_body(lines, [~S(,"claim":), JSON.encode!(claim)])
+
+    case Transport.call(client, "POST", "/v1/jobs/complete", body, retry_if: fn -> false end) do
+      {:ok, %{"jobs" => rows} = response} when length(rows) == length(lines) ->
+        tap(rows, fn _ -> deliver.(response["claim"]["jobs"]) end)
+
+      _ ->
+        tap(nil, deliver)
+    end
+  end
 
   # Returns the rows of the response, or none if the request was rejected. Retries until a node responds.
   defp post(client, path, lines, pool, pause_ms) do
