@@ -71,6 +71,15 @@ test("a round takes one request, and a short answer is followed by a long poll",
   await run.sends("complete f");
 });
 
+test("the confirmed jobs end before the carried jobs start", async (t) => {
+  const run = await begin(t);
+  run.pool.slots.ended = ({id}) => run.started.push(id.toUpperCase());
+  run.finish("ab");
+  confirm(await run.sends("complete ab, claim 2 of 2"), jobsOf("ef"));
+  await run.sends();
+  assert.equal(run.started.join(""), "abcdABef");
+});
+
 test("a short answer, a slow cluster, a large result or a stopping worker carries no claim", async (t) => {
   const short = await begin(t, "abc");
   await short.sends("claim 2 of 1, waits");

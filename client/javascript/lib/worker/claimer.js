@@ -110,9 +110,10 @@ export class Claimer {
     const abort = () => settle(); // the completions continue, and the claim is repeated on its own route
     const overdue = setTimeout(abort, overdueMs);
     Object.assign(claim, {request: {abort}, wasCarried: true});
-    carried.then((response) => {
+    carried.then(async (response) => {
       clearTimeout(overdue);
       this.isPrompt = false;
+      await setImmediate(); // the confirmed jobs' listeners run first, or they would delay the completions of the new jobs
       this._pursue(claim, response && {...response, sent});
     });
     return {text: textOf(this._bodyOf(claim)), settle};
