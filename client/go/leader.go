@@ -23,6 +23,7 @@ type leader struct {
 	mu       sync.Mutex
 	isKnown  bool
 	node     int32
+	home     int32         // the home that the leader was compared with
 	emptyAt  time.Duration // when the bucket has drained
 	searchAt time.Duration // the earliest time of the next search; 0 before the first response
 	pause    time.Duration
@@ -31,9 +32,12 @@ type leader struct {
 // start returns the node at which a call starts.
 func (l *leader) start(home int32, now time.Duration) int32 {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.isKnown && l.emptyAt > now+busyLoad {
-		return l.node
+	isKnown, node, isSameHome, isBusy := l.isKnown, l.node, l.home == home, l.emptyAt > now+busyLoad
+	l.mu.Unlock()
+	if isKnown && !isSameHome { // the new home may be in a nearer zone
+		l.leave(node, now)
+	} else if isKnown && isBusy {
+		return node
 	}
 	return home
 }
@@ -54,11 +58,11 @@ func (l *leader) noteResponse(from int32, invites bool, now time.Duration) bool 
 }
 
 // found remembers a node that invites the client, unless the home is much nearer.
-func (l *leader) found(node int32, took, homeTook time.Duration) {
+func (l *leader) found(node, home int32, took, homeTook time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if took < 2*homeTook+nearEnough {
-		l.isKnown, l.node = true, node
+		l.isKnown, l.node, l.home = true, node, home
 	}
 }
 

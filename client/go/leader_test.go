@@ -26,7 +26,7 @@ func (s leaderStep) apply(t *testing.T, l *leader) {
 		case "failure":
 			l.leave(s.Node, now)
 		case "found":
-			l.found(s.Node, time.Duration(s.MS*1e6), time.Duration(s.HomeMS*1e6))
+			l.found(s.Node, 0, time.Duration(s.MS*1e6), time.Duration(s.HomeMS*1e6))
 		case "call":
 			if node := l.start(0, now); node != s.Starts {
 				t.Errorf("at %d ms: the call starts at node %d instead of %d", at, node, s.Starts)

@@ -71,7 +71,7 @@ func (c *Client) searchLeader(home int32) {
 		if int32(i) == home {
 			continue
 		} else if took := c.timeNode(other, true); took != notReady {
-			c.leader.found(int32(i), took, c.timeNode(c.nodes[home], false))
+			c.leader.found(int32(i), home, took, c.timeNode(c.nodes[home], false))
 			return
 		}
 	}

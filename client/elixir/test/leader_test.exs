@@ -23,7 +23,7 @@ defmodule LeaderTest do
   defp event("failure", step, at, nodes, random), do: Leader.leave(nodes, step["node"], at, random)
 
   defp event("found", step, _, nodes, _),
-    do: Leader.found(nodes, step["node"], 1000 * step["ms"], 1000 * step["home_ms"])
+    do: Leader.found(nodes, step["node"], 1000 * step["ms"], 0, 1000 * step["home_ms"])
 
   defp event("call", step, at, nodes, _), do: assert({at, Leader.start(nodes, 0, at)} == {at, step["starts"]})
 end

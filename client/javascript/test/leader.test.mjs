@@ -12,7 +12,7 @@ const rows = JSON.parse(readFileSync(new URL("../../../tests/integration/workers
 const events = {
   response: (leader, {node, invites = false}, at) => leader.noteResponse(node, invites, at),
   failure: (leader, {node}, at) => leader.leave(node, at),
-  found: (leader, {node, ms, home_ms: homeMs}) => leader.noteFound(node, ms, homeMs),
+  found: (leader, {node, ms, home_ms: homeMs}) => leader.noteFound(node, ms, 0, homeMs),
   call: (leader, {starts}, at) => assert.equal(leader.start(0, at), starts, `at ${at}`),
 };
 

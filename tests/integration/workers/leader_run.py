@@ -55,6 +55,9 @@ class LeaderRun(ProducerRun):
     async def step_other_zone(self, number: int) -> None:
         self.links[0].probe_seconds, self.links[number].probe_seconds = 0, OTHER_ZONE_SECONDS
 
+    async def step_own_zone(self, number: int) -> None:
+        self.links[number].probe_seconds = 0
+
     async def step_moves_to(self, number: int) -> None:
         await self.call_until(BURST, BURST_SECONDS, lambda tries: set(tries) == {self.links[number]}, f"the busy client does not use link {number}")
 

@@ -16,6 +16,7 @@ export class Leader {
   constructor(rand = Math.random) {
     this.rand = rand;
     /** @type {number?} */ this.node = null;
+    this.home = 0; // the home that the leader was compared with
     this.emptyAt = -Infinity; // when the bucket will have drained
     /** @type {number?} */ this.searchAt = null; // the earliest time of the next search
     this.pauseMs = pauseMsMin;
@@ -23,6 +24,7 @@ export class Leader {
 
   /** Returns the node at which a call starts. */
   start(/** @type {number} */ home, /** @type {number} */ now) {
+    if (this.node !== null && home !== this.home) this.leave(this.node, now); // the new home may be in a nearer zone
     return this.node !== null && this._isBusy(now) ? this.node : home;
   }
 
@@ -42,8 +44,8 @@ export class Leader {
   }
 
   /** Remembers a node that invites the client, unless its response time shows that it is in another zone than the home. */
-  noteFound(/** @type {number} */ node, /** @type {number} */ ms, /** @type {number} */ homeMs) {
-    if (ms < 2 * homeMs + nearMs) this.node = node;
+  noteFound(/** @type {number} */ node, /** @type {number} */ ms, /** @type {number} */ home, /** @type {number} */ homeMs) {
+    if (ms < 2 * homeMs + nearMs) Object.assign(this, {node, home});
   }
 
   /** Forgets the leader if it is this node. Only a long stay resets the pause, so that clients do not oscillate around a full leader. */

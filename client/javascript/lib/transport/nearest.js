@@ -56,7 +56,7 @@ export class Nearest {
     for (const [at, endpoint] of this.endpoints.entries()) {
       const ms = at === home ? Infinity : await this._time(endpoint, signal, invites);
       if (ms === Infinity) continue;
-      leader.noteFound(at, ms, await this._time(this.endpoints[home], signal));
+      leader.noteFound(at, ms, home, await this._time(this.endpoints[home], signal));
       return;
     }
   }

@@ -18,8 +18,12 @@ defmodule Kathikon.Leader do
   # Returns the node at which a call starts.
   @spec start([map()], map(), integer()) :: map()
   def start(nodes, home, now) do
-    leader = Nodes.get({:leader, nodes})
-    if leader && Nodes.get({:drained, nodes}) > now + @busy_ms, do: leader, else: home
+    case Nodes.get({:leader, nodes}) do
+      nil -> home
+      {leader, ^home} -> if Nodes.get({:drained, nodes}) > now + @busy_ms, do: leader, else: home
+      # The new home may be in a nearer zone.
+      {leader, _} -> tap(home, fn _ -> leave(nodes, leader, now) end)
+    end
   end
 
   # Records a successful response, and returns whether the caller must search for the leader. `random` returns a
@@ -42,13 +46,14 @@ defmodule Kathikon.Leader do
   end
 
   # Remembers a node that invites the client, unless the home is much nearer. The times are in microseconds.
-  @spec found([map()], map(), number(), number()) :: term()
-  def found(nodes, node, us, home_us), do: if(us < 2 * home_us + @near_us, do: Nodes.put({:leader, nodes}, node))
+  @spec found([map()], map(), number(), map(), number()) :: term()
+  def found(nodes, node, us, home, home_us),
+    do: if(us < 2 * home_us + @near_us, do: Nodes.put({:leader, nodes}, {node, home}))
 
   # Forgets the leader if it is this node.
   @spec leave([map()], map(), integer(), (() -> number())) :: term()
   def leave(nodes, node, now, random \\ &:rand.uniform/0) do
-    if Nodes.get({:leader, nodes}) == node do
+    if match?({^node, _}, Nodes.get({:leader, nodes})) do
       {due, ms} = Nodes.get({:search, nodes})
       # An earlier reset would let clients oscillate around a full leader.
       ms = if now > due + @pause_ms_max, do: @pause_ms, else: ms

@@ -52,7 +52,7 @@ defmodule Kathikon.Nearest do
   @spec search_leader(Client.t(), map()) :: term()
   def search_leader(%{nodes: nodes} = client, home) do
     with {node, us} <- Enum.find_value(Nodes.others(nodes, home), &if(us = time(client, &1, true), do: {&1, us})),
-         do: Leader.found(nodes, node, us, time(client, home) || us)
+         do: Leader.found(nodes, node, us, home, time(client, home) || us)
   end
 
   # Returns whether a response's headers invite busy clients.

@@ -3,7 +3,7 @@ defmodule Kathikon.Nodes do
   # What this VM has learned about the addresses that it uses. The keys are:
   #
   # - {:first, nodes}: the home node, at which a call starts unless the client uses the leader
-  # - {:leader, nodes}: the node that invites this client while it is busy
+  # - {:leader, nodes}: the node that invites this client while it is busy, and the home that it was compared with
   # - {:drained, nodes}: the monotonic time in ms at which the bucket that measures the client's load is empty
   # - {:search, nodes}: the earliest monotonic time in ms of the next search for the leader, and the pause after it
   # - {:cluster, nodes}: the id of the cluster behind these addresses
