@@ -24,7 +24,7 @@ func (c *Client) noteSuccess(from int32, invites bool) {
 		return
 	}
 	now, due := uptime(), c.surveyAt.Load()
-	if c.leader.noteResponse(from, invites, now) {
+	if c.leader.noteResponse(from, invites, now) && !c.searching.Swap(true) {
 		go c.searchLeader(c.nodeIndex.Load())
 	}
 	if due == 0 {
@@ -67,6 +67,7 @@ func (c *Client) survey(at int32) {
 
 // searchLeader looks for another node that invites the client.
 func (c *Client) searchLeader(home int32) {
+	defer c.searching.Store(false)
 	for i, other := range c.nodes {
 		if int32(i) == home {
 			continue

@@ -48,11 +48,16 @@ defmodule Kathikon.Nearest do
          do: Nodes.move(nodes, current, nearest)
   end
 
-  # Looks for another node that invites the client.
+  # Looks for another node that invites the client. One search runs at a time, so that a late result cannot
+  # restore a forgotten leader.
   @spec search_leader(Client.t(), map()) :: term()
-  def search_leader(%{nodes: nodes} = client, home) do
+  def search_leader(client, home), do: if(Nodes.put_new({:searching, client.nodes}, true), do: search(client, home))
+
+  defp search(%{nodes: nodes} = client, home) do
     with {node, us} <- Enum.find_value(Nodes.others(nodes, home), &if(us = time(client, &1, true), do: {&1, us})),
          do: Leader.found(nodes, node, us, home, time(client, home) || us)
+  after
+    Nodes.delete({:searching, nodes})
   end
 
   # Returns whether a response's headers invite busy clients.

@@ -6,6 +6,7 @@ defmodule Kathikon.Nodes do
   # - {:leader, nodes}: the node that invites this client while it is busy, and the home that it was compared with
   # - {:drained, nodes}: the monotonic time in ms at which the bucket that measures the client's load is empty
   # - {:search, nodes}: the earliest monotonic time in ms of the next search for the leader, and the pause after it
+  # - {:searching, nodes}: present during a search for the leader
   # - {:cluster, nodes}: the id of the cluster behind these addresses
   # - {:heard, node}: the monotonic time in ms of the node's latest response
   # - {:addresses, node}: the IP addresses from the latest successful lookup of the node's host name
