@@ -116,13 +116,6 @@ func (s *coalescer) pause() (resume func()) {
 	}
 }
 
-// backlog returns the number of waiting rows.
-func (s *coalescer) backlog() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.waiting)
-}
-
 // countDown decrements the counter, and sends the rows that need not wait anymore.
 func (s *coalescer) countDown(counter *int) {
 	s.mu.Lock()
