@@ -5,10 +5,12 @@ import "time"
 // A bulk completion can carry the next claim, so that both share a round trip and a log entry. client/README.md
 // explains the rules.
 const (
-	promptClaim     = 100 * time.Millisecond // completions carry a claim only if the latest claim was filled within this time
 	carryTimeout    = 300 * time.Millisecond // after this time, the claim is repeated on its own route
 	maxCarrierBytes = 16 << 10               // a larger request would delay its claim
 )
+
+// Completions carry a claim only if the latest claim was filled within this time. The conformance suite raises it.
+var promptClaim = 100 * time.Millisecond
 
 // cargo is a claim that a bulk completion carries.
 type cargo struct {

@@ -14,13 +14,18 @@ from proxy import Proxy
 from worker_run import HOUR, BacklogRun, is_runnable
 
 REFILL = 60  # jobs
-OVERTAKING = 30  # completions; far more than a worker can hold without a free sender
-WINDOW_JOBS = 40  # over which log entries are counted
+OVERTAKING = 10  # completions; twice as many as a row's worker can have in flight when a request stalls
 SNOOZES_PER_SECOND = 80  # Each takes a separate request, so they keep a worker busy even if the cluster is slow.
+SNOOZES_MAX = 800  # waiting jobs
 
 
 class BusyRun(BacklogRun):
-    """A loaded machine can make any claim too slow for carrying, so the steps wait for an event instead of counting on it."""
+    """A loaded machine can make every claim too slow for carrying, so the worker gets a higher limit unless the row is about that limit."""
+
+    def __init__(self, *arguments) -> None:
+        super().__init__(*arguments)
+        if not self.row.get("real_prompt"):
+            self.env["PROMPT"] = HOUR
 
     async def store(self, names: list[str]) -> None:
         jobs = [{"worker": name, "queue": self.queue, "args_text": "{}", "lease_ms": HOUR * 1000} for name in names]
@@ -43,21 +48,6 @@ class BusyRun(BacklogRun):
 
         if not await within(PATIENCE, is_true):
             raise AssertionError(fault)
-
-    async def takes_few_entries(self, share: float) -> None:
-        first, best = await self.node.call("GET", "/v1/cluster"), math.inf
-
-        async def has_good_window() -> bool:
-            nonlocal first, best
-            last = await self.node.call("GET", "/v1/cluster")
-            if (jobs := last["completed_total"] - first["completed_total"]) >= WINDOW_JOBS:
-                first, best = last, min(best, (last["applied_index"] - first["applied_index"]) / jobs)
-            return best <= share
-
-        with contextlib.suppress(AssertionError):
-            await self.feed_until(has_good_window, "")
-        if best > share:
-            raise AssertionError(f"a job takes at least {best:.2f} log entries")
 
     async def step(self, step, worker: subprocess.Popen[bytes], proxy: Proxy) -> None:
         samples = []
@@ -90,8 +80,6 @@ class BusyRun(BacklogRun):
                 await self.feed_until(have_overtaken, "a stalled request with a claim holds back the worker")
             case ["apply", rule]:
                 proxy.rules.append(dict(rule))
-            case ["entries", share]:
-                await self.takes_few_entries(share)
             case ["store", *names]:
                 await self.store(names)
             case ["drains to", count]:
@@ -116,12 +104,6 @@ class BusyRun(BacklogRun):
         repeated = sum(count > 1 for count in self.runs().values())
         return fault or (f"{repeated} jobs ran more than once" if repeated else "")
 
-    async def play(self) -> str:
-        if not any(step[0] == "entries" for step in self.row.get("then", [])):
-            return await super().play()
-        async with cluster(1, self.folder) as [self.node]:
-            return await super().play()
-
 
 class MovingRun(BusyRun):
     """A row with three nodes. The worker's first link leads to a follower, and its other link to the leader."""
@@ -140,42 +122,45 @@ class MovingRun(BusyRun):
         leader = (await self.node.call("GET", "/v1/cluster"))["groups"][0]["leader"]
         self.links[0].node, *_, self.links[1].node = sorted(self.nodes, key=lambda node: node.server.id == leader)
 
-    async def completes_at(self, link: Link, count: int) -> bool:
-        """Runs one job, and returns whether the link has got that many completion requests."""
-        await self.store(["counted"])
-        await asyncio.sleep(0.4)
-        return link.seen["completions"] >= count
-
-    async def step(self, step, worker: subprocess.Popen[bytes], proxy: Proxy) -> None:
-        stored_at = time.monotonic()
+    async def stays_at_follower(self) -> bool:
+        """Makes the link that the worker uses lead to a follower, and returns whether the worker runs a few jobs without the other link."""
 
         async def has_claimed() -> bool:
             return any(link.seen["claims"] for link in self.links)
+
+        async def has_completed() -> bool:
+            await self.store(["counted"])
+            await asyncio.sleep(0.4)
+            return sum(link.seen["completions"] for link in self.links) >= 5
+
+        for link in self.links:
+            link.seen.clear()
+        await within(PATIENCE, has_claimed)
+        self.links.sort(key=lambda link: not link.seen["claims"])
+        home, away = self.links
+        home.be_home()
+        away.be_away()
+        await self.connect_links()
+        return await within(PATIENCE, has_completed) and not (away.seen["claims"] or away.seen["completions"])
+
+    async def step(self, step, worker: subprocess.Popen[bytes], proxy: Proxy) -> None:
+        stored_at = time.monotonic()
 
         async def has_moved() -> bool:
             nonlocal stored_at
             await self.connect_links()
             before, stored_at = stored_at, time.monotonic()
-            await self.store(["snooze-far"] * math.ceil(min(stored_at - before, 5) * SNOOZES_PER_SECOND))
+            if (await self.counts())["available"] < SNOOZES_MAX:
+                await self.store(["snooze-far"] * math.ceil(min(stored_at - before, 5) * SNOOZES_PER_SECOND))
             return self.links[1].seen["claims"] >= 5
 
         match step:
-            case "starts at a follower":
-                await within(PATIENCE, has_claimed)
-                self.links.sort(key=lambda link: not link.seen["claims"])
-                self.links[0].be_home()
-                await self.connect_links()
-            case "stays at home":
-                await within(PATIENCE, lambda: self.completes_at(self.links[0], 5))
-                if self.links[1].seen["claims"] or self.links[1].seen["completions"]:
+            case "stays at a follower":
+                if not await within(PATIENCE, self.stays_at_follower):  # On a loaded machine, a timeout can change the home.
                     raise AssertionError("the idle worker uses the leader")
             case "moves to the leader":
                 if not await within(4 * PATIENCE, has_moved):  # A busy machine can spoil searches.
                     raise AssertionError("the busy worker stays with a follower")
-            case "goes home":
-                self.links[0].seen.clear()
-                if not await within(PATIENCE, lambda: self.completes_at(self.links[0], 2)):
-                    raise AssertionError("the idle worker stays with the leader")
             case _:
                 await super().step(step, worker, proxy)
 

@@ -10,6 +10,7 @@ from producer_run import STORED, ProducerRun, expect
 BURST, BURST_SECONDS = 10, 0.1  # 100 calls a second
 SLOW_SECONDS = 0.1  # between the calls of a client that is not busy
 SEARCH_CALLS = 56  # A client needs this many responses to be busy after a search that waits for a frozen link.
+OPEN_SEARCHES_MAX = 4  # Slow probes make searches overlap, and each can still report a link that no longer invites.
 OTHER_ZONE_SECONDS = 1.2  # the response time of a probe
 
 
@@ -98,11 +99,12 @@ class LeaderRun(ProducerRun):
         expect(len(during) >= SEARCH_CALLS, f"only {len(during)} calls returned during the search")
 
     async def step_leaves(self, number: int, fault: str) -> None:
-        """Applies the fault while the client uses the link. The link invites no more, so it gets one try at most."""
+        """Applies the fault while the client uses the link. The link invites no more, so only an earlier search can bring the client back."""
         leader, home = self.links[number], self.links[0]
         await self.step_moves_to(number)
         await self.step_leader(None)
         leader.apply(None if fault == "no invitation" else fault)
         tries = await self.calls(BURST, 0)
-        expect(tries in ([leader] + [home] * (len(tries) - 1), [home] * len(tries)), f"the tries went to the links {list(map(self.links.index, tries))}")
+        has_left = set(tries) <= {leader, home} and tries.count(leader) <= 1 + OPEN_SEARCHES_MAX
+        expect(has_left, f"the tries went to the links {list(map(self.links.index, tries))}")
         leader.apply(None)

@@ -24,11 +24,12 @@ const waitMs = 2000; // a claim's long-poll time, kept short so that a lost clai
 const busyWaitMs = 1000; // the long-poll time after receiving jobs, in case their leases are short
 const extraWaitMs = 500; // the long-poll time while other claims are open, because a node limits its long polls
 const overdueMs = 300; // a response that is this late may be lost, so a heartbeat then lists and renews the claim's jobs
-const promptMs = 100; // after a claim was filled this quickly, completions may carry the next one
 const hungMs = 2000; // a claim's timeout per node, in addition to its long-poll time
 const reopenMs = 100; // the delay before an expired session is replaced
 const claimMax = 1000; // the cluster's limit on the jobs in one claim
 const leasesMax = 4096; // the cluster's limit on the jobs that one session holds
+// After a claim was filled this quickly, completions may carry the next one. The conformance suite raises the time.
+export const limits = {promptMs: 100};
 
 export class Claimer {
   /**
@@ -44,7 +45,7 @@ export class Claimer {
     this.prefetch = new Prefetch(prefetch, concurrency, pool.slots.giveBack.bind(pool.slots));
     this.waitMs = busyWaitMs;
     this.waitMsMax = waitMs; // at most half of the shortest lease so far, because a lease is counted from the start of its poll
-    this.isPrompt = false; // the latest claim was filled within promptMs
+    this.isPrompt = false; // the latest claim was filled within limits.promptMs
     this.quiet = false;
   }
 
@@ -141,7 +142,7 @@ export class Claimer {
     if (!response || !this.claims.open.includes(claim)) return;
     const {jobs, bytes, sent} = response;
     pool.rejectedAt = 0;
-    this.isPrompt = jobs.length >= Math.max(claim.count, 1) && now() < sent + promptMs;
+    this.isPrompt = jobs.length >= Math.max(claim.count, 1) && now() < sent + limits.promptMs;
     this.waitMs = jobs.length > 0 ? busyWaitMs : waitMs;
     prefetch.noteClaim(claim, jobs.length, bytes);
     this.claims.finish(claim, jobs.length, prefetch.isAmple);

@@ -285,6 +285,9 @@ defmodule Handlers do
     [concurrency, grace] = for name <- ~w(CONCURRENCY GRACE), do: String.to_integer(System.fetch_env!(name))
     {:ok, _} = Application.ensure_all_started(:kathikon)
 
+    if prompt = System.get_env("PROMPT"),
+      do: :persistent_term.put({Kathikon.Claimer, :prompt_ms}, 1000 * String.to_integer(prompt))
+
     options = [
       workers: @names,
       queues: [System.fetch_env!("QUEUE")],

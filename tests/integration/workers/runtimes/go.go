@@ -13,11 +13,15 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	_ "unsafe" // for go:linkname
 
 	kathikon "kathikon.example/kathikon.git/client/go"
 )
 
 type none struct{}
+
+//go:linkname promptClaim kathikon.example/kathikon.git/client/go.promptClaim
+var promptClaim time.Duration
 
 const century = 100 * 365 * 24 * time.Hour
 
@@ -242,6 +246,9 @@ func startSpan(ctx context.Context, _ kathikon.Span) (context.Context, func(erro
 }
 
 func main() {
+	if os.Getenv("PROMPT") != "" {
+		promptClaim = seconds("PROMPT")
+	}
 	config := kathikon.Config{}
 	if os.Getenv("TRACER") != "" {
 		config.Tracing = &kathikon.Tracing{Start: startSpan}

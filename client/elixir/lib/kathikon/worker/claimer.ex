@@ -15,7 +15,7 @@ defmodule Kathikon.Claimer do
   # The claim times out when it is @hung_ms late. Its retry gets twice as long, because all nodes may be slow.
   @overdue_ms 300
   @hung_ms 2000
-  # Completions carry a claim only if the latest claim was filled within this time.
+  # Completions carry a claim only if the latest claim was filled within this time. The conformance suite raises it.
   @prompt_ms 100
   @pause_ms 100
   @pause_ms_max 5000
@@ -129,7 +129,8 @@ defmodule Kathikon.Claimer do
     prefetch = Prefetch.claimed(c.prefetch, prefetched, length(jobs) == count + wanted)
     wait_ms_max = Enum.reduce(jobs, c.wait_ms_max, &min(&2, max(div(&1["lease_ms"], 2), @extra_wait_ms)))
     c = %{c | prefetch: prefetch, claims: Claims.finish(c.claims, number, length(jobs), prefetch), pause_ms: @pause_ms}
-    c = %{c | prompt: length(jobs) >= count and now() < sent + @prompt_ms}
+    prompt_ms = :persistent_term.get({__MODULE__, :prompt_ms}, @prompt_ms)
+    c = %{c | prompt: length(jobs) >= count and now() < sent + prompt_ms}
     {ordinary, %{c | wait_ms: if(jobs == [], do: @wait_ms, else: @busy_wait_ms), wait_ms_max: wait_ms_max}}
   end
 
