@@ -16,7 +16,6 @@
 #ifndef KTH_NODE_GROUP_COMMIT_H
 #define KTH_NODE_GROUP_COMMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

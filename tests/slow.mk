@@ -26,10 +26,10 @@ sim-planted: $(SIM_MAIN)
 
 # Checks that gcc and clang, with and without optimization, produce the same simulation traces.
 sim-same:
-	+@for how in 'gcc release' 'gcc debug' 'clang release' 'clang debug'; do set -- $$how; \
+	+@for how in 'gcc release' 'gcc debug' '$(CLANG) release' '$(CLANG) debug'; do set -- $$how; \
 	  $(PARALLEL_MAKE) -s DEVELOPER=0 CC=$$1 VARIANT=$$2 BUILD=$(BUILD)/same/$$1 \
 	    $(BUILD)/same/$$1/$$2/tests/sim/sim_main || exit 1; done
-	@tests/sim/same.sh 20 $(foreach b,gcc/release gcc/debug clang/release clang/debug,$(BUILD)/same/$b/tests/sim/sim_main) && \
+	@tests/sim/same.sh 20 $(foreach b,gcc/release gcc/debug $(CLANG)/release $(CLANG)/debug,$(BUILD)/same/$b/tests/sim/sim_main) && \
 	  echo 'all four builds produce the same traces'
 
 # ---- Other runtimes and systems ----

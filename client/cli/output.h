@@ -3,7 +3,6 @@
 #define KTH_CLIENT_CLI_OUTPUT_H
 
 #include <kathikon/kathikon.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "client/cli/table.h"

@@ -6,7 +6,6 @@
 #ifndef KTH_CLIENT_CLI_SERVICE_LOG_H
 #define KTH_CLIENT_CLI_SERVICE_LOG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Formats the line, including its newline, that reports @count dropped lines. */

@@ -27,7 +27,7 @@ struct kth_testing_node {
     char address[32];
 };
 
-static _Thread_local char error[512];
+static thread_local char error[512];
 
 static void note(const char *what, int error_number)
 {

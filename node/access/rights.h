@@ -7,7 +7,6 @@
 #ifndef KTH_NODE_ACCESS_RIGHTS_H
 #define KTH_NODE_ACCESS_RIGHTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

@@ -2,7 +2,6 @@
 #ifndef KTH_NODE_CRON_CIVIL_H
 #define KTH_NODE_CRON_CIVIL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CIVIL_DAY_SECONDS 86400

@@ -7,7 +7,6 @@
 #ifndef KTH_NODE_CRON_ZONE_H
 #define KTH_NODE_CRON_ZONE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

@@ -4,8 +4,8 @@
 
 #define COUNTED_WORDS HISTORY_COUNTS /* Number of 32-bit counters at the start of a sample. */
 
-_Static_assert(offsetof(struct history_sample, available) == 4 * COUNTED_WORDS,
-               "the counters must come first");
+static_assert(offsetof(struct history_sample, available) == 4 * COUNTED_WORDS,
+              "the counters must come first");
 
 static void add_words(uint32_t *to, const uint32_t *from, size_t count)
 {

@@ -8,8 +8,8 @@
 #define NONE   0xffu
 #define CHAINS 128u
 
-_Static_assert(TOP_NAMES_SERIES + TOP_NAMES_CANDIDATES < NONE, "an index must fit in a byte");
-_Static_assert(sizeof(((struct top_names *)NULL)->first) == CHAINS, "one head per hash chain");
+static_assert(TOP_NAMES_SERIES + TOP_NAMES_CANDIDATES < NONE, "an index must fit in a byte");
+static_assert(sizeof(((struct top_names *)NULL)->first) == CHAINS, "one head per hash chain");
 
 void top_names_init(struct top_names *names, uint32_t series_max)
 {

@@ -13,7 +13,6 @@
 #ifndef KTH_NODE_INTERFACES_NET_H
 #define KTH_NODE_INTERFACES_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #ifndef KTH_NODE_LOG_LOG_H
 #define KTH_NODE_LOG_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LOG_BURST      200u

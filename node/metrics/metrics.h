@@ -6,7 +6,6 @@
 #ifndef KTH_NODE_METRICS_METRICS_H
 #define KTH_NODE_METRICS_METRICS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/metrics/task_metrics.h"

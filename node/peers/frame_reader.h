@@ -6,7 +6,6 @@
 #ifndef KTH_NODE_PEERS_FRAME_READER_H
 #define KTH_NODE_PEERS_FRAME_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

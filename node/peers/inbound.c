@@ -14,9 +14,9 @@
 #define KEEPALIVE_S          15u
 #define DUPLICATE_WARNING_MS 60000u
 
-_Static_assert(sizeof(struct inbound) + PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX <
-                   UNIDENTIFIED_BYTES_MAX,
-               "an unidentified connection must stay small");
+static_assert(sizeof(struct inbound) + PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX <
+                  UNIDENTIFIED_BYTES_MAX,
+              "an unidentified connection must stay small");
 
 static void leave_unidentified_list(struct inbound *inbound)
 {

@@ -20,9 +20,9 @@
 #define OUTDATED_DOUBLINGS_MAX 2u
 #define OUTDATED_FULL_TRY      5u /* Every fifth attempt gets the full timeout, for slow links. */
 
-_Static_assert(2 * OUTBOUND_BACKOFF_MS_MIN << BACKOFF_DOUBLINGS_MAX >= OUTBOUND_BACKOFF_MS_MAX,
-               "the backoff must reach its maximum");
-_Static_assert(OUTBOUND_BACKOFF_MS_MAX < PEERS_RECONNECT_MS, "the handshake needs a margin");
+static_assert(2 * OUTBOUND_BACKOFF_MS_MIN << BACKOFF_DOUBLINGS_MAX >= OUTBOUND_BACKOFF_MS_MAX,
+              "the backoff must reach its maximum");
+static_assert(OUTBOUND_BACKOFF_MS_MAX < PEERS_RECONNECT_MS, "the handshake needs a margin");
 
 static bool has_host_name(const struct outbound *outbound)
 {

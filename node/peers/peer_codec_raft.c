@@ -27,12 +27,12 @@
 #define VERSION_REQUEST_VOTE_RESULT   2u
 #define VERSION_APPEND_ENTRIES_RESULT 2u
 
-_Static_assert(KTH_ENTRY_BYTES_MAX + APPEND_BYTES + ENTRY_HEADER_BYTES + 8 <= PEER_FRAME_BYTES_MAX,
-               "the largest log entry must fit in a frame");
-_Static_assert(PEER_ENTRIES_BYTES + PEER_ENTRIES_MAX * (ENTRY_HEADER_BYTES + 8u) +
-                       KTH_ENTRY_BYTES_MAX <
-                   PEER_FRAME_BYTES_MAX,
-               "the most entries that a sender combines must fit in a frame");
+static_assert(KTH_ENTRY_BYTES_MAX + APPEND_BYTES + ENTRY_HEADER_BYTES + 8 <= PEER_FRAME_BYTES_MAX,
+              "the largest log entry must fit in a frame");
+static_assert(PEER_ENTRIES_BYTES + PEER_ENTRIES_MAX * (ENTRY_HEADER_BYTES + 8u) +
+                      KTH_ENTRY_BYTES_MAX <
+                  PEER_FRAME_BYTES_MAX,
+              "the most entries that a sender combines must fit in a frame");
 
 static size_t padded(size_t size)
 {

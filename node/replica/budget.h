@@ -6,7 +6,6 @@
 #ifndef KTH_NODE_REPLICA_BUDGET_H
 #define KTH_NODE_REPLICA_BUDGET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct budget {

@@ -6,7 +6,6 @@
 #ifndef KTH_NODE_REPLICA_LIBRAFT_PRIVATE_H
 #define KTH_NODE_REPLICA_LIBRAFT_PRIVATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <raft.h>

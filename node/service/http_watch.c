@@ -5,7 +5,7 @@
 #define QUIET_MS 60000u
 #define GROW     "Add memory or nodes, and check the limit on open files"
 
-_Static_assert(HTTP_LIMITS <= METRICS_HTTP_LIMITS_MAX, "every limit must fit in the metrics");
+static_assert(HTTP_LIMITS <= METRICS_HTTP_LIMITS_MAX, "every limit must fit in the metrics");
 
 static const struct {
     const char *name;

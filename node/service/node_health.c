@@ -16,7 +16,7 @@
 #define CHECK_MS 1000u /* How often the readiness is checked for the log. */
 #define FRESH_MS 500u  /* The lag that NODE_ABOUT_FRESH tolerates. */
 
-_Static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "every series must fit in the metrics");
+static_assert(TOP_NAMES_SERIES <= METRICS_MOVES_MAX, "every series must fit in the metrics");
 
 /* ---- Readiness ---- */
 

@@ -98,7 +98,7 @@ static void announce_stall(struct node_vitals *vitals, struct replica *replica)
     }
 }
 
-_Static_assert(VITALS_LAGS_MAX == REPLICA_MEMBERS_MAX - 1, "one lag value per follower");
+static_assert(VITALS_LAGS_MAX == REPLICA_MEMBERS_MAX - 1, "one lag value per follower");
 
 static void collect_lags(const struct replica_status *status, struct vitals *now)
 {

@@ -11,8 +11,6 @@
 #ifndef KTH_NODE_STORAGE_IDENTITY_H
 #define KTH_NODE_STORAGE_IDENTITY_H
 
-#include <stdbool.h>
-
 #include "node/interfaces/disk.h"
 
 #define PAYLOAD_FILE_PREFIX "payloads-" /* See payloads/payload_files.h. */

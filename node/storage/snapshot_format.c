@@ -23,8 +23,8 @@ static const uint8_t magic[8] = {'K', 'T', 'H', 'S', 'N', 'A', 'P', '1'};
 #define HEADER_PAYLOAD_END         (SNAPSHOT_HEADER_BYTES - 16u)
 #define HEADER_HASH                (SNAPSHOT_HEADER_BYTES - 8u)
 
-_Static_assert(HEADER_CONFIGURATION + SNAPSHOT_CONFIGURATION_MAX <= HEADER_PAYLOAD_END,
-               "the largest configuration fits the header");
+static_assert(HEADER_CONFIGURATION + SNAPSHOT_CONFIGURATION_MAX <= HEADER_PAYLOAD_END,
+              "the largest configuration fits the header");
 
 /* Offsets in a chunk header. */
 #define CHUNK_KIND   0u

@@ -5,7 +5,6 @@
 #ifndef KTH_NODE_STORAGE_SNAPSHOT_FORMAT_H
 #define KTH_NODE_STORAGE_SNAPSHOT_FORMAT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/storage/snapshot_file.h"

@@ -8,7 +8,7 @@
  * It has no slots, because they differ between nodes. */
 #define CURSOR_BYTES (2 * sizeof(struct kth_id))
 
-_Static_assert(CURSOR_BYTES < MEMBER_CURSOR_BYTES, "the size identifies the kind of cursor");
+static_assert(CURSOR_BYTES < MEMBER_CURSOR_BYTES, "the size identifies the kind of cursor");
 
 /* Cancels an unfinished member. Returns false if its worker has already been asked to stop. */
 static bool cancel_member(struct fsm *fsm, uint32_t slot)

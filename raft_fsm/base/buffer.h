@@ -9,7 +9,6 @@
 #ifndef KTH_RAFT_FSM_BASE_BUFFER_H
 #define KTH_RAFT_FSM_BASE_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

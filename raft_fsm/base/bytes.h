@@ -6,7 +6,6 @@
 #ifndef KTH_RAFT_FSM_BASE_BYTES_H
 #define KTH_RAFT_FSM_BASE_BYTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

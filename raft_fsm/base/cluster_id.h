@@ -6,7 +6,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CLUSTER_ID_H
 #define KTH_RAFT_FSM_BASE_CLUSTER_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns the id for the cluster that replaces @cluster_id in a forced recovery. @random is a

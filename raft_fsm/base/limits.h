@@ -131,9 +131,9 @@
 #define KTH_COMPLETED_MS_LOW_MEMORY 1000ull
 #define KTH_TICK_WORK_MAX           1000u /* Jobs that one tick moves or removes. */
 
-_Static_assert(KTH_ARGS_MAX + 64u * 1024 < KTH_COMMAND_BYTES_MAX, "the largest job fits a command");
-_Static_assert(KTH_CLAIM_BYTES_MAX + KTH_ARGS_MAX + 64u * 1024 * 4 < KTH_RESULT_BYTES_MAX,
-               "a claim that ends at its limit with one largest job fits a result");
-_Static_assert(KTH_SESSION_LEASES_MAX * 32u < KTH_RESULT_BYTES_MAX, "a heartbeat fits a result");
+static_assert(KTH_ARGS_MAX + 64u * 1024 < KTH_COMMAND_BYTES_MAX, "the largest job fits a command");
+static_assert(KTH_CLAIM_BYTES_MAX + KTH_ARGS_MAX + 64u * 1024 * 4 < KTH_RESULT_BYTES_MAX,
+              "a claim that ends at its limit with one largest job fits a result");
+static_assert(KTH_SESSION_LEASES_MAX * 32u < KTH_RESULT_BYTES_MAX, "a heartbeat fits a result");
 
 #endif

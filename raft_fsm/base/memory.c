@@ -7,7 +7,7 @@
 void (*memory_alloc_hook)(void *memory, size_t size);
 void (*memory_exhausted_hook)(void);
 
-_Noreturn void memory_exhausted(void)
+[[noreturn]] void memory_exhausted(void)
 {
     if (memory_exhausted_hook != NULL) memory_exhausted_hook();
     kth_assert_fail("out of memory: stopping, because a replica must not skip a command", __FILE__,

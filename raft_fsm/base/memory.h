@@ -15,7 +15,7 @@ extern void (*memory_alloc_hook)(void *memory, size_t size);
 extern void (*memory_exhausted_hook)(void);
 
 /* Ends the process because an allocation has failed. Aborts if there is no hook. */
-_Noreturn void memory_exhausted(void);
+[[noreturn]] void memory_exhausted(void);
 
 /* Returns @memory, the result of another allocator. Calls memory_exhausted() if it is NULL. */
 void *memory_require(void *memory);

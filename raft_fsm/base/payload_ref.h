@@ -5,7 +5,6 @@
 #ifndef KTH_RAFT_FSM_BASE_PAYLOAD_REF_H
 #define KTH_RAFT_FSM_BASE_PAYLOAD_REF_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

@@ -4,8 +4,6 @@
 #ifndef KTH_RAFT_FSM_BASE_TEXT_H
 #define KTH_RAFT_FSM_BASE_TEXT_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/bytes.h"
 
 /* Returns true if @name consists of 1 to KTH_QUEUE_NAME_MAX characters from [A-Za-z0-9._:/-]. */

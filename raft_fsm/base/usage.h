@@ -2,7 +2,6 @@
 #ifndef KTH_RAFT_FSM_BASE_USAGE_H
 #define KTH_RAFT_FSM_BASE_USAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* X(NAME, key, description, remedy): the kinds of records. Those up to PINNED can be evicted, in

@@ -9,12 +9,12 @@
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/layout.h"
 
-_Static_assert(KTH_WORKER_NAME_MAX == 255, "texts");
-_Static_assert(KTH_ARGS_MAX == 1048576, "texts");
-_Static_assert(KTH_RESULT_MAX == 65536, "texts");
-_Static_assert(KTH_ENQUEUE_COUNT_MAX == 1000 && KTH_COMPLETE_COUNT_MAX == 1000, "texts");
-_Static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
-_Static_assert(KTH_DELAY_MS_MAX == 315360000000, "texts");
+static_assert(KTH_WORKER_NAME_MAX == 255, "texts");
+static_assert(KTH_ARGS_MAX == 1048576, "texts");
+static_assert(KTH_RESULT_MAX == 65536, "texts");
+static_assert(KTH_ENQUEUE_COUNT_MAX == 1000 && KTH_COMPLETE_COUNT_MAX == 1000, "texts");
+static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
+static_assert(KTH_DELAY_MS_MAX == 315360000000, "texts");
 
 /* Returns the size of the enqueue item at @at, or 0 if the item does not fit in @left bytes. */
 static size_t spec_bytes(const uint8_t *at, size_t left)

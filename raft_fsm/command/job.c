@@ -10,8 +10,8 @@
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/queries/operate.h"
 
-_Static_assert(KTH_JOB_ERRORS_MAX == KTH_ERRORS_MAX, "job.h is installed alone, limits.h is not");
-_Static_assert(KTH_JOB_HISTORY_MAX == KTH_HISTORY_MAX, "job.h is installed alone");
+static_assert(KTH_JOB_ERRORS_MAX == KTH_ERRORS_MAX, "job.h is installed alone, limits.h is not");
+static_assert(KTH_JOB_HISTORY_MAX == KTH_HISTORY_MAX, "job.h is installed alone");
 
 /* Offsets in the fixed part of a job record. The fixed part is followed by the queue, worker,
  * options, note, args, result, errors, history and checksum. */

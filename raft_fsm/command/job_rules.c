@@ -7,10 +7,10 @@ enum { GROUP_ORDERED = 0, GROUP_LIMIT = 1, GROUP_RATE = 3, GROUP_PERIOD = 7, GRO
 
 #define EXPIRY_BYTES 16u
 
-_Static_assert(KTH_GROUP_KEY_MAX == 128 && KTH_GROUP_LIMIT_MAX == UINT16_MAX, "texts");
-_Static_assert(KTH_GROUP_RATE_COUNT_MAX == 1000000, "texts");
-_Static_assert(KTH_GROUP_RATE_PERIOD_MS_MAX == 2678400000, "texts");
-_Static_assert(KTH_TIME_MS_MAX == 253402300799999 && KTH_DELAY_MS_MAX == 315360000000, "texts");
+static_assert(KTH_GROUP_KEY_MAX == 128 && KTH_GROUP_LIMIT_MAX == UINT16_MAX, "texts");
+static_assert(KTH_GROUP_RATE_COUNT_MAX == 1000000, "texts");
+static_assert(KTH_GROUP_RATE_PERIOD_MS_MAX == 2678400000, "texts");
+static_assert(KTH_TIME_MS_MAX == 253402300799999 && KTH_DELAY_MS_MAX == 315360000000, "texts");
 
 /* --- Groups --- */
 

@@ -2,8 +2,8 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 
-_Static_assert(QUEUE_DATA_MAX == 32768 && KTH_PAGE_MAX == 1000, "texts");
-_Static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
+static_assert(QUEUE_DATA_MAX == 32768 && KTH_PAGE_MAX == 1000, "texts");
+static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
 
 const char *queue_attributes_error(const struct queue_attributes *attributes)
 {

@@ -4,9 +4,9 @@
 #include "raft_fsm/command/queue_attributes.h"
 #include "raft_fsm/command/types/queue_commands.h"
 
-_Static_assert(KTH_RATE_COUNT_MAX == 1000000 && KTH_RATE_PERIOD_MS_MAX == 86400000, "texts");
-_Static_assert(KTH_LEASE_MS_MIN == 1000 && KTH_LEASE_MS_MAX == 86400000, "texts");
-_Static_assert(KTH_DELAY_MS_MAX == 315360000000, "texts");
+static_assert(KTH_RATE_COUNT_MAX == 1000000 && KTH_RATE_PERIOD_MS_MAX == 86400000, "texts");
+static_assert(KTH_LEASE_MS_MIN == 1000 && KTH_LEASE_MS_MAX == 86400000, "texts");
+static_assert(KTH_DELAY_MS_MAX == 315360000000, "texts");
 
 static const char *rate_error(const struct kth_queue_settings *settings)
 {

@@ -23,8 +23,8 @@ struct event {
     uint8_t zero;
 };
 
-_Static_assert(OFFSET_AFTER(struct event, zero) == EVENT_WORDS * 8,
-               "new fields must be added at the end");
+static_assert(OFFSET_AFTER(struct event, zero) == EVENT_WORDS * 8,
+              "new fields must be added at the end");
 
 struct event_ring {
     struct pages records; /* struct event */

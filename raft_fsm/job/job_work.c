@@ -7,8 +7,8 @@
 #define NUMBER_AT      1u
 #define SIZE_AT        9u
 
-_Static_assert(JOB_WORK_HEAD_BYTES + KTH_CHECKPOINT_MAX + 1 + KTH_NOTE_MAX <= KTH_RESULT_MAX,
-               "a snapshot limits the blob to the size of a result");
+static_assert(JOB_WORK_HEAD_BYTES + KTH_CHECKPOINT_MAX + 1 + KTH_NOTE_MAX <= KTH_RESULT_MAX,
+              "a snapshot limits the blob to the size of a result");
 
 static bool needs_head(const struct job_work *work)
 {

@@ -45,10 +45,10 @@ struct schedule {
     struct blob *text; /* The cron expression, the time zone and the job template. */
 };
 
-_Static_assert(sizeof(struct schedule_past) == 40,
-               "this struct is part of the digest, so it must not change");
-_Static_assert(offsetof(struct schedule, text) == SCHEDULE_WORDS * 8,
-               "new fields must be added at the end");
+static_assert(sizeof(struct schedule_past) == 40,
+              "this struct is part of the digest, so it must not change");
+static_assert(offsetof(struct schedule, text) == SCHEDULE_WORDS * 8,
+              "new fields must be added at the end");
 
 struct schedule_side {
     uint32_t timer_place;

@@ -2,7 +2,7 @@
 
 #include "raft_fsm/base/containers/key_hash.h"
 
-_Static_assert(KTH_CLAIM_WINDOW == 64, "claim_bits has one bit for each number of the window");
+static_assert(KTH_CLAIM_WINDOW == 64, "claim_bits has one bit for each number of the window");
 
 void session_table_init(struct session_table *table, struct cow *cow)
 {

@@ -43,8 +43,8 @@ struct session {
     uint64_t tasks;   /* Since feature level 10: the id of its task list, or 0 for all tasks. */
 };
 
-_Static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
-               "new fields must be added at the end");
+static_assert(OFFSET_AFTER(struct session, host) == SESSION_WORDS * 8,
+              "new fields must be added at the end");
 
 /* The executing suspects that are counted for each session. See state/crashes.h. */
 enum suspect_set { SUSPECTS_ALL, SUSPECTS_ISOLATED, SUSPECT_SETS };

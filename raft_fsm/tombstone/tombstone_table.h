@@ -32,8 +32,8 @@ struct tombstone {
     uint32_t queue_ref;
 };
 
-_Static_assert(OFFSET_AFTER(struct tombstone, queue_ref) == TOMBSTONE_WORDS * 8,
-               "new fields must be added at the end");
+static_assert(OFFSET_AFTER(struct tombstone, queue_ref) == TOMBSTONE_WORDS * 8,
+              "new fields must be added at the end");
 
 /* A tombstone's contribution to the state size, including its index entry. */
 #define TOMBSTONE_COST 64u

@@ -41,8 +41,8 @@ struct user {
     uint8_t rights[KTH_RIGHTS_MAX * USER_RIGHT_SIZE];
 };
 
-_Static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8,
-               "new fields must be added at the end");
+static_assert(OFFSET_AFTER(struct user, rights) == USER_WORDS * 8,
+              "new fields must be added at the end");
 
 struct user_table {
     struct pages records; /* struct user */

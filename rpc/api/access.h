@@ -4,8 +4,6 @@
 #ifndef KTH_RPC_API_ACCESS_H
 #define KTH_RPC_API_ACCESS_H
 
-#include <stdbool.h>
-
 #include "rpc/api/routes.h"
 
 struct http_access {

@@ -3,8 +3,6 @@
 #ifndef KTH_RPC_API_CLAIM_RESPONSE_H
 #define KTH_RPC_API_CLAIM_RESPONSE_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/problem.h"

@@ -6,7 +6,6 @@
 #ifndef KTH_RPC_API_INVITATION_H
 #define KTH_RPC_API_INVITATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define INVITATION_HEADER "Kathikon-Direct"

@@ -3,8 +3,6 @@
 #ifndef KTH_RPC_API_PROBLEM_H
 #define KTH_RPC_API_PROBLEM_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"

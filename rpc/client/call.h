@@ -2,7 +2,6 @@
 #ifndef KTH_RPC_CLIENT_CALL_H
 #define KTH_RPC_CLIENT_CALL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

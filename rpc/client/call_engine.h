@@ -12,7 +12,6 @@
 #ifndef KTH_RPC_CLIENT_CALL_ENGINE_H
 #define KTH_RPC_CLIENT_CALL_ENGINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/client/call_sequence.h"

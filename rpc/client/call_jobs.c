@@ -15,7 +15,7 @@
     "an earlier job of the same ordered group was rejected for lack of capacity; send the jobs " \
     "again in order"
 
-_Static_assert(IMPORT_COUNT_MAX <= KTH_ENQUEUE_COUNT_MAX, "is_withheld must cover an import");
+static_assert(IMPORT_COUNT_MAX <= KTH_ENQUEUE_COUNT_MAX, "is_withheld must cover an import");
 
 /* The jobs that call_jobs_withhold() has removed from a command. */
 struct withheld_jobs {

@@ -7,7 +7,7 @@
 #include "raft_fsm/command/command.h"
 #include "rpc/client/os.h"
 
-_Static_assert(ENDPOINTS_MAX <= 32, "the survey has one bit for each endpoint");
+static_assert(ENDPOINTS_MAX <= 32, "the survey has one bit for each endpoint");
 
 /* A connection to one node. The engine connects only while a call is open, so each probe submits a
  * query that every user is permitted to send. */

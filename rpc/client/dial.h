@@ -11,7 +11,6 @@
 #ifndef KTH_RPC_CLIENT_DIAL_H
 #define KTH_RPC_CLIENT_DIAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/client/endpoints.h"

@@ -204,7 +204,7 @@ void endpoint_show(const struct endpoint *endpoint, char text[ENDPOINT_TEXT_SIZE
 struct address endpoint_name(const struct endpoint *endpoint)
 {
     struct address name = {.port = endpoint->port};
-    _Static_assert(sizeof name.host == sizeof endpoint->host, "both hold the longest DNS name");
+    static_assert(sizeof name.host == sizeof endpoint->host, "both hold the longest DNS name");
     memcpy(name.host, endpoint->host, sizeof name.host);
     return name;
 }

@@ -13,7 +13,6 @@
 #ifndef KTH_RPC_CLIENT_ENDPOINTS_H
 #define KTH_RPC_CLIENT_ENDPOINTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

@@ -5,7 +5,6 @@
 #ifndef KTH_RPC_CLIENT_LOOP_DRIVER_H
 #define KTH_RPC_CLIENT_LOOP_DRIVER_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "rpc/client/call_engine.h"

@@ -61,7 +61,7 @@ static void fill_from_kernel(uint8_t *to, size_t size)
 
 /* Per-thread pool of random bytes, because a system call for each job id would cost as much as
  * sending the job. A child of fork() must not reuse its parent's pool. */
-static _Thread_local struct {
+static thread_local struct {
     uint64_t generation;
     size_t left;
     uint8_t bytes[512];

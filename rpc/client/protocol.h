@@ -10,7 +10,6 @@
 #ifndef KTH_RPC_CLIENT_PROTOCOL_H
 #define KTH_RPC_CLIENT_PROTOCOL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

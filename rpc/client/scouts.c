@@ -12,7 +12,7 @@
 #define POLL_MS_MIN  2u
 #define POLL_MS_MAX  50u
 
-_Static_assert(ENDPOINTS_MAX <= 32, "`tried` has one bit per endpoint");
+static_assert(ENDPOINTS_MAX <= 32, "`tried` has one bit per endpoint");
 
 struct scout {
     struct dial dial;

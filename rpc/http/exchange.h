@@ -11,7 +11,6 @@
 #ifndef KTH_RPC_HTTP_EXCHANGE_H
 #define KTH_RPC_HTTP_EXCHANGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

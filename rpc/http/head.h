@@ -7,7 +7,6 @@
 #define KTH_RPC_HTTP_HEAD_H
 
 #include <microhttpd.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

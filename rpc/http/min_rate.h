@@ -3,7 +3,6 @@
 #ifndef KTH_RPC_HTTP_MIN_RATE_H
 #define KTH_RPC_HTTP_MIN_RATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A zeroed struct means that nothing has been measured yet. */

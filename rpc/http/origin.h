@@ -16,7 +16,6 @@
 #ifndef KTH_RPC_HTTP_ORIGIN_H
 #define KTH_RPC_HTTP_ORIGIN_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #include "rpc/net/tls.h"

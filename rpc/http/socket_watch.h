@@ -5,7 +5,6 @@
 #ifndef KTH_RPC_HTTP_SOCKET_WATCH_H
 #define KTH_RPC_HTTP_SOCKET_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -2,8 +2,6 @@
 #ifndef KTH_RPC_HTTP_TARGET_H
 #define KTH_RPC_HTTP_TARGET_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 
 /* A target is "/path?query", optionally prefixed with "http://host:port". Servers must accept both

@@ -3,7 +3,6 @@
 #ifndef KTH_RPC_HTTP_TCP_COUNTERS_H
 #define KTH_RPC_HTTP_TCP_COUNTERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tcp_counters {

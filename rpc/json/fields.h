@@ -12,8 +12,6 @@
 #ifndef KTH_RPC_JSON_FIELDS_H
 #define KTH_RPC_JSON_FIELDS_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"

@@ -3,7 +3,6 @@
 #ifndef KTH_RPC_JSON_IMPORTED_JOB_H
 #define KTH_RPC_JSON_IMPORTED_JOB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/limits.h"

@@ -25,7 +25,7 @@ enum key {
     KEYS
 };
 
-_Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
+static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 static const char *const keys[KEYS] = {"id",
                                        "state",
                                        "attempts",

@@ -47,7 +47,7 @@ enum key {
     UNIQUE_MS = HTTP_KEYS,
     ALL_KEYS
 };
-_Static_assert(ALL_KEYS <= FIELDS_MAX, "struct fields must hold every key");
+static_assert(ALL_KEYS <= FIELDS_MAX, "struct fields must hold every key");
 
 static const char *const keys[ALL_KEYS] = {
     [MAX_ATTEMPTS] = "max_attempts",

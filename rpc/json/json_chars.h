@@ -2,7 +2,6 @@
 #ifndef KTH_RPC_JSON_JSON_CHARS_H
 #define KTH_RPC_JSON_JSON_CHARS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,6 @@
 #ifndef KTH_RPC_JSON_JSON_READ_H
 #define KTH_RPC_JSON_JSON_READ_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

@@ -11,7 +11,6 @@
 #ifndef KTH_RPC_JSON_JSON_WRITE_H
 #define KTH_RPC_JSON_JSON_WRITE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

@@ -33,9 +33,9 @@ bool queue_dump_read(struct slice object, struct kth_queue_settings *settings_ou
     struct fields fields;
     size_t key = 0;
     fields_init_shown(&fields, object, keys, sizeof(keys) / sizeof(*keys), NULL);
-#define X(width, field, mask)                                   \
-    settings.field = (__typeof__(settings.field))needed_number( \
-        &fields, key++, (__typeof__(settings.field))UINT64_MAX);
+#define X(width, field, mask) \
+    settings.field =          \
+        (typeof(settings.field))needed_number(&fields, key++, (typeof(settings.field))UINT64_MAX);
     KTH_QUEUE_FIELDS(X)
 #undef X
     *error_out = fields.fault;

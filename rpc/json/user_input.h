@@ -6,7 +6,6 @@
 #ifndef KTH_RPC_JSON_USER_INPUT_H
 #define KTH_RPC_JSON_USER_INPUT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

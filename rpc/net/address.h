@@ -6,7 +6,6 @@
 #define KTH_RPC_NET_ADDRESS_H
 
 #include <netdb.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 

@@ -10,7 +10,6 @@
 #ifndef KTH_RPC_NET_DEADLINE_H
 #define KTH_RPC_NET_DEADLINE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

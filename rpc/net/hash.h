@@ -5,7 +5,6 @@
 #ifndef KTH_RPC_NET_HASH_H
 #define KTH_RPC_NET_HASH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef KTH_RPC_NET_LOG_WRITER_H
 #define KTH_RPC_NET_LOG_WRITER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef KTH_RPC_NET_RING_H
 #define KTH_RPC_NET_RING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct ring {

@@ -7,7 +7,6 @@
 #ifndef KTH_RPC_NET_SECRET_H
 #define KTH_RPC_NET_SECRET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

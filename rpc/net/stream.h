@@ -16,7 +16,6 @@
 #ifndef KTH_RPC_NET_STREAM_H
 #define KTH_RPC_NET_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

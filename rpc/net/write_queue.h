@@ -4,7 +4,6 @@
 #ifndef KTH_RPC_NET_WRITE_QUEUE_H
 #define KTH_RPC_NET_WRITE_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

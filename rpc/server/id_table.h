@@ -7,7 +7,6 @@
 #ifndef KTH_RPC_SERVER_ID_TABLE_H
 #define KTH_RPC_SERVER_ID_TABLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct id_link {

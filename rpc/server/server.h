@@ -12,7 +12,6 @@
 #ifndef KTH_RPC_SERVER_SERVER_H
 #define KTH_RPC_SERVER_SERVER_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "rpc/net/error.h"

@@ -14,7 +14,7 @@ enum {
     AT_DEADLINE = 20
 };
 
-_Static_assert(AT_DEADLINE + 4 == FRAME_HEADER_BYTES, "the deadline is the header's last field");
+static_assert(AT_DEADLINE + 4 == FRAME_HEADER_BYTES, "the deadline is the header's last field");
 
 /* Returns the checksum of a complete frame. The size field is not hashed, but it determines how
  * many bytes are hashed. */

@@ -9,12 +9,12 @@
 #define WELCOME_FIXED_BYTES (4u + 2 + 8 + 8 + 8 + 2 + 4 + 4 + 4)
 #define ERROR_FIXED_BYTES   (2u + 8 + 2 + 2)
 
-_Static_assert(HELLO_FIXED_BYTES + WIRE_CLIENT_NAME_MAX + WIRE_TOKEN_MAX <= FRAME_HELLO_BYTES_MAX,
-               "the largest hello fits its frame");
-_Static_assert(WELCOME_FIXED_BYTES + WIRE_ADDRESS_MAX <= FRAME_HELLO_BYTES_MAX,
-               "the largest welcome fits its frame");
-_Static_assert(ERROR_FIXED_BYTES + WIRE_ADDRESS_MAX + WIRE_TEXT_MAX <= FRAME_ERROR_BYTES_MAX,
-               "the largest error fits its frame");
+static_assert(HELLO_FIXED_BYTES + WIRE_CLIENT_NAME_MAX + WIRE_TOKEN_MAX <= FRAME_HELLO_BYTES_MAX,
+              "the largest hello fits its frame");
+static_assert(WELCOME_FIXED_BYTES + WIRE_ADDRESS_MAX <= FRAME_HELLO_BYTES_MAX,
+              "the largest welcome fits its frame");
+static_assert(ERROR_FIXED_BYTES + WIRE_ADDRESS_MAX + WIRE_TEXT_MAX <= FRAME_ERROR_BYTES_MAX,
+              "the largest error fits its frame");
 
 void wire_hello_encode(struct buffer *to, const struct wire_hello *hello)
 {

@@ -71,7 +71,7 @@ $(SLOW_LINK): $(SLOW_LINK).o
 	$(call link)
 $(SLOW_SYNC): tests/bench/languages/imitation/slow_sync.c tests/bench/languages/imitation/clock.h $(STAMP) | $(SLOW_LINK)
 	$(say) CC $@
-	$(Q)$(NICE) $(CC) -std=c11 -D_GNU_SOURCE $(WARN) $(WERROR) -I. -O2 -fPIC -shared $< -o $@
+	$(Q)$(NICE) $(CC) -std=c23 -D_GNU_SOURCE $(WARN) $(WERROR) -I. -O2 -fPIC -shared $< -o $@
 $(call passed,tests/integration/clients/test_bench_imitation.sh): $(SLOW_LINK) $(SLOW_SYNC) \
   $(call texts,tests/bench/languages tests/integration/harness)
 bench-languages: $(PROGRAMS) $(SLOW_LINK) $(SLOW_SYNC)
@@ -95,7 +95,7 @@ bench-fleet: $(B)/kathikond $(FLEET_LOAD)
 # Measures reconnection storms on slowed nodes. BENCH_OPTIONS holds the arguments of storm.py.
 $(B)/tests/bench/fleet/slow_http.so: tests/bench/fleet/slow_http.c $(STAMP) | $(FLEET_LOAD)
 	$(say) CC $@
-	$(Q)$(NICE) $(CC) -std=c11 -D_GNU_SOURCE $(WARN) $(WERROR) -O2 -fPIC -shared $< -lgnutls -o $@
+	$(Q)$(NICE) $(CC) -std=c23 -D_GNU_SOURCE $(WARN) $(WERROR) -O2 -fPIC -shared $< -lgnutls -o $@
 bench-storm: $(PROGRAMS) $(FLEET_LOAD) $(B)/tests/bench/fleet/slow_http.so
 	@$(TEST_ENV) tests/bench/fleet/storm.py $(BENCH_OPTIONS)
 

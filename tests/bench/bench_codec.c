@@ -470,7 +470,7 @@ static void bench_init(struct bench *bench)
     command_encode_session_open(&bench->entry, &open);
     entry_apply(bench, 1);
     groups_init(bench);
-    _Static_assert(WAITING == JOBS, "one call makes the jobs that stay");
+    static_assert(WAITING == JOBS, "one call makes the jobs that stay");
     fsm_enqueue(bench, PER_LIST, 1);
 }
 

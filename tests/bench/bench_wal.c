@@ -5,7 +5,6 @@
  *
  * DIRECTORY must not exist. It is created on the disk to be measured and removed afterwards. As
  * in production, the log preallocates and recycles 64 MiB segments during the measurement. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,7 +33,7 @@ struct bench {
 
 static struct bench bench;
 
-static _Noreturn void die(const char *text)
+[[noreturn]] static void die(const char *text)
 {
     (void)fprintf(stderr, "bench_wal: %s\n", text);
     exit(1);

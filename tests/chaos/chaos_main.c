@@ -83,7 +83,7 @@ struct job {
     char folder[32];
 };
 
-static _Noreturn void job_run(const struct job *job)
+[[noreturn]] static void job_run(const struct job *job)
 {
     const struct bar_options bar_options = {
         .seed = job->options->seed, .count = job->count, .verbose = job->options->verbose};
@@ -171,7 +171,7 @@ static void run_matching(const char *pattern, const struct run_options *options,
     }
 }
 
-static _Noreturn void usage(const char *why)
+[[noreturn]] static void usage(const char *why)
 {
     (void)fprintf(
         stderr,

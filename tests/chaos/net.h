@@ -7,7 +7,6 @@
 #ifndef KTH_TESTS_CHAOS_NET_H
 #define KTH_TESTS_CHAOS_NET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef KTH_TESTS_CHAOS_PACKET_H
 #define KTH_TESTS_CHAOS_PACKET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

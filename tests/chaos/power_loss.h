@@ -6,8 +6,6 @@
 #ifndef KTH_TESTS_CHAOS_POWER_LOSS_H
 #define KTH_TESTS_CHAOS_POWER_LOSS_H
 
-#include <stdbool.h>
-
 #include "tests/support/prng.h"
 
 struct power_loss {

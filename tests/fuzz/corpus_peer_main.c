@@ -1,7 +1,6 @@
 /* corpus_peer_main.c - Writes the seed corpus of fuzz_peer into a directory: each kind of valid
  * frame (alone, without its header, and in a stream), and malformed inputs that have broken
  * other decoders. The output is deterministic and is stored in tests/fuzz/corpus/peer. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

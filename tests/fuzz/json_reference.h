@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_FUZZ_JSON_REFERENCE_H
 #define KTH_TESTS_FUZZ_JSON_REFERENCE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -65,7 +65,7 @@ one_by_one() {
 # Prints a hash of the installed tools, and of the variables that configure them.
 tools() {
   {
-    type -P "$cc" g++ clang-format clang-tidy cppcheck codespell shellcheck mypy pyflakes3 elixir mix dialyzer go rubocop eslint node mandoc |
+    type -P "$cc" g++ clang-format clang-tidy-22 cppcheck codespell shellcheck mypy pyflakes3 elixir mix dialyzer go rubocop eslint node mandoc |
       each stat -L -c '%n %s %Y'
     env | sed -nE '/^(CPATH|C_INCLUDE_PATH|RUBOCOP_OPTS|SHELLCHECK_OPTS)=/p' | sort
   } | sha256sum
@@ -82,7 +82,7 @@ unless_passed() {
 }
 file_key() {
   # shellcheck disable=SC2086
-  { echo "$setup" && $cc -std=c11 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' | xargs tail -v -c +1; } |
+  { echo "$setup" && $cc -std=c23 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' | xargs tail -v -c +1; } |
     sha256sum | cut -d ' ' -f 1
 }
 unless_passed_one() {
@@ -95,11 +95,10 @@ unless_passed_one() {
 }
 
 # Formatting and clang-tidy's checks differ between versions, and two versions can demand conflicting changes. So these checks run
-# only with Debian 12's version.
-clang_version=14
-is_tested_version() {
-  "$1" --version | grep -q "version $clang_version\." && return 0
-  echo "MISSING: $1 did not run, because it is not version $clang_version"
+# only with one version each.
+is_tested_version() { # PROGRAM MAJOR
+  "$1" --version | grep -q "version $2\." && return 0
+  echo "MISSING: $1 did not run, because it is not version $2"
   return 1
 }
 
@@ -116,7 +115,7 @@ format() {
   local torn bad=0
   torn=$(c_files | each grep -nE '^ +(const )?(struct [a-z_]+|unsigned|bool|char|int|size_t|u?int[0-9]+_t)$')
   [ -z "$torn" ] || { printf '%s: a type is split from its name; shorten the comment\n' "$torn"; bad=1; }
-  is_tested_version clang-format || return "$bad"
+  is_tested_version clang-format 14 || return "$bad"
   c_files | each clang-format --dry-run -Werror || bad=1
   return "$bad"
 }
@@ -142,7 +141,7 @@ headers_one() {
   # shellcheck disable=SC2086 # These variables hold lists of flags.
   # The declaration is for macro-only headers, because ISO C forbids an empty translation unit.
   printf '#include "%s"\n#include "%s"\nextern int kth_lint;\n' "$1" "$1" |
-    $cc -std=c11 -D_GNU_SOURCE $include_flags $warn "${@:2}" -fsyntax-only -xc - || bad=1
+    $cc -std=c23 -D_GNU_SOURCE $include_flags $warn "${@:2}" -fsyntax-only -xc - || bad=1
   case $1 in
   client/include/*)
     # shellcheck disable=SC2086
@@ -469,7 +468,7 @@ binary() {
 asserts_one() {
   local assembly
   # shellcheck disable=SC2086
-  assembly=$($cc -std=c11 -D_GNU_SOURCE $include_flags -w -O2 -DKTH_PROVE_ASSERTS_PURE -S -o - "$1") || return 1
+  assembly=$($cc -std=c23 -D_GNU_SOURCE $include_flags -w -O2 -DKTH_PROVE_ASSERTS_PURE -S -o - "$1") || return 1
   grep -q kth_assert_has_a_side_effect <<<"$assembly" || return 0
   printf '%s: an assertion has a side effect, or calls a function that might\n' "$1"
   return 1
@@ -498,14 +497,14 @@ cppcheck() {
 # cannot exhaust with any budget. ANALYZER_NODES is that budget for each function; a slow check raises it to clang's default.
 analyzer_one() {
   # shellcheck disable=SC2086
-  clang-tidy --quiet ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c11 -D_GNU_SOURCE $include_flags \
+  clang-tidy-22 --quiet ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c23 -D_GNU_SOURCE $include_flags \
     -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null
 }
 analyzer() {
   local bad=0 settings
   local -x budget=max-nodes=${ANALYZER_NODES:-30000} header_filter=
-  is_tested_version clang-tidy || return $((${ANALYZER_NODES:-0} > 0)) # A skipped slow check must not be recorded as a pass.
-  settings=$(echo "$budget" && clang-tidy --version && only='' files -name .clang-tidy | each tail -v -c +1)
+  is_tested_version clang-tidy-22 22 || return $((${ANALYZER_NODES:-0} > 0)) # A skipped slow check must not be recorded as a pass.
+  settings=$(echo "$budget" && clang-tidy-22 --version && only='' files -name .clang-tidy | each tail -v -c +1)
   product c | unless_passed analyzer_one "$settings" || bad=1
   # Findings in the older headers that a new test includes do not count.
   header_filter="(^|/)($({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|'))\$"

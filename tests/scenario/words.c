@@ -9,7 +9,7 @@
 
 struct place place;
 
-_Noreturn void blame(const char *format, ...)
+[[noreturn]] void blame(const char *format, ...)
 {
     va_list arguments;
     (void)fprintf(stderr, "%s:%u: ", place.file, place.line);

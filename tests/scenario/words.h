@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_SCENARIO_WORDS_H
 #define KTH_TESTS_SCENARIO_WORDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define WORDS_MAX      128u
@@ -28,7 +27,7 @@ struct place {
 extern struct place place;
 
 /* Says what is wrong at the place, and ends the program. */
-_Noreturn void blame(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void blame(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* False: the line holds nothing but a comment. */
 bool words_split(struct words *words, const char *line);

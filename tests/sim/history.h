@@ -4,7 +4,6 @@
 #ifndef KTH_TESTS_SIM_HISTORY_H
 #define KTH_TESTS_SIM_HISTORY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

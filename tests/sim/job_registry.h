@@ -7,7 +7,6 @@
 #ifndef KTH_TESTS_SIM_JOB_REGISTRY_H
 #define KTH_TESTS_SIM_JOB_REGISTRY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

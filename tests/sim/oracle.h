@@ -7,7 +7,6 @@
 #ifndef KTH_TESTS_SIM_ORACLE_H
 #define KTH_TESTS_SIM_ORACLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/command/result.h"

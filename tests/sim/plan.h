@@ -6,7 +6,6 @@
 #ifndef KTH_TESTS_SIM_PLAN_H
 #define KTH_TESTS_SIM_PLAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

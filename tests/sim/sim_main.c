@@ -237,7 +237,7 @@ static void print_done(const struct sums *sums)
 
 /* ---- Arguments ---- */
 
-static _Noreturn void usage(const char *why)
+[[noreturn]] static void usage(const char *why)
 {
     (void)fprintf(stderr,
                   "%s\nusage: sim_main [--seed S] [--count N] [--jobs N] [--ops N] "

@@ -13,7 +13,6 @@
 #ifndef KTH_TESTS_SUPPORT_DISK_MEM_H
 #define KTH_TESTS_SUPPORT_DISK_MEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -19,7 +19,7 @@ struct fake_connection {
     struct buffer in;
 };
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
     perror(what);
     abort();

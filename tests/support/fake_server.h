@@ -8,7 +8,6 @@
 #define KTH_TESTS_SUPPORT_FAKE_SERVER_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_SUPPORT_HANG_H
 #define KTH_TESTS_SUPPORT_HANG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Returns how long a test waits for something that must happen: 60 s times KTH_TIME_FACTOR. */

@@ -1,7 +1,6 @@
 #include "tests/support/instructions.h"
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ptrace.h>
@@ -10,7 +9,7 @@
 
 #include "tests/support/sanitizers.h"
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
     perror(what);
     abort();

@@ -5,7 +5,6 @@
 #ifndef KTH_TESTS_SUPPORT_PRNG_H
 #define KTH_TESTS_SUPPORT_PRNG_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -28,7 +27,7 @@
     {                                                                                     \
         test_add(__LINE__, own, (struct CMUnitTest){#name, name, setup, teardown, NULL}); \
     }                                                                                     \
-    static void name(__attribute__((unused)) void **state)
+    static void name([[maybe_unused]] void **state)
 
 /* Around each TEST() of the file, and around all tests together. */
 #define EACH_TEST_WITH(setup, teardown)                      \

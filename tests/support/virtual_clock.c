@@ -35,7 +35,7 @@ static atomic_bool is_held;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct sleeper *sleepers;
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
     (void)fprintf(stderr, "virtual clock: %s\n", what);
     abort();

@@ -5,7 +5,6 @@
 #ifndef KTH_CLIENT_CLI_INPUT_LINE_READER_H
 #define KTH_CLIENT_CLI_INPUT_LINE_READER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

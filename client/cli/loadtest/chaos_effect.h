@@ -3,7 +3,6 @@
 #ifndef KTH_CLIENT_CLI_LOADTEST_CHAOS_EFFECT_H
 #define KTH_CLIENT_CLI_LOADTEST_CHAOS_EFFECT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CHAOS_EFFECT_MS 5000u /* How long a fault may take to show after its command has ended. */

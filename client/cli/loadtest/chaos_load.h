@@ -13,7 +13,6 @@
 #include <kathikon/kathikon.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #define CHAOS_JOBS_MAX    10000000u
 #define CHAOS_THREADS_MAX 32u

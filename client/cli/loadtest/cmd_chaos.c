@@ -65,7 +65,7 @@ static void on_stop_signal(int number)
 
 /* ---- Running the user's commands ---- */
 
-static _Noreturn void command_exec(const char *command, const struct node *node)
+[[noreturn]] static void command_exec(const char *command, const struct node *node)
 {
     char id[24];
     char host[sizeof(node->address)];

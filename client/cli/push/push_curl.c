@@ -12,7 +12,6 @@ const struct push_curl *push_curl_load(struct error *err)
 }
 #else
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define LIBRARY "libcurl.so.4"

@@ -34,7 +34,7 @@
 
 /* Pointers to the libcurl functions. The names lack "curl_", because some full names are macros. */
 struct push_curl {
-#define X(name) __typeof__(curl_##name) *name;
+#define X(name) typeof(curl_##name) *name;
     PUSH_CURL_FUNCTIONS(X)
 #undef X
 };

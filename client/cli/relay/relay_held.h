@@ -9,7 +9,6 @@
 #ifndef KTH_CLIENT_CLI_RELAY_RELAY_HELD_H
 #define KTH_CLIENT_CLI_RELAY_RELAY_HELD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

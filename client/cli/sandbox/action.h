@@ -3,7 +3,6 @@
 #ifndef KTH_CLIENT_CLI_SANDBOX_ACTION_H
 #define KTH_CLIENT_CLI_SANDBOX_ACTION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef KTH_CLIENT_CLI_SANDBOX_FAULTS_H
 #define KTH_CLIENT_CLI_SANDBOX_FAULTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct faults {

@@ -171,8 +171,8 @@ static const char *program_find(char path[PATH_MAX])
     return access(path, X_OK) == 0 ? path : name;
 }
 
-static _Noreturn void node_exec(const struct sandbox *sandbox, const struct sandbox_node *node,
-                                pid_t parent)
+[[noreturn]] static void node_exec(const struct sandbox *sandbox, const struct sandbox_node *node,
+                                   pid_t parent)
 {
     char found[PATH_MAX];
     char path[PATH_MAX];

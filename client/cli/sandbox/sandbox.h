@@ -9,7 +9,6 @@
 #define KTH_CLIENT_CLI_SANDBOX_SANDBOX_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

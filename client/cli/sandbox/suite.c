@@ -37,15 +37,16 @@ static bool environment_set(const struct report_addresses *addresses)
            setenv("KATHIKON_SANDBOX", addresses->control, 1) == 0;
 }
 
-static _Noreturn void start_fail(const struct suite *suite)
+[[noreturn]] static void start_fail(const struct suite *suite)
 {
     int code = errno;
     cli_message("cannot run %s: %s", suite->argv[0], strerror(code));
     _exit(code == ENOENT ? 127 : 126);
 }
 
-static _Noreturn void command_exec(const struct suite *suite,
-                                   const struct report_addresses *addresses, const sigset_t *mask)
+[[noreturn]] static void command_exec(const struct suite *suite,
+                                      const struct report_addresses *addresses,
+                                      const sigset_t *mask)
 {
     for (int number = 1; number < SIGRTMIN; number++) {
         /* The sandbox's handlers must not consume a pending signal. */

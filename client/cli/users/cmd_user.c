@@ -394,7 +394,7 @@ static int print_derived(const struct cli *cli, bool is_hash)
     struct token token = {0};
     struct error err;
     char text[SECRET_ACCESS_KEY_SIZE];
-    _Static_assert(sizeof(text) >= SECRET_HASH_TEXT_SIZE, "the hash must fit too");
+    static_assert(sizeof(text) >= SECRET_HASH_TEXT_SIZE, "the hash must fit too");
     bool is_read =
         credential_init(&credential, &err) == KTH_OK && credential_get(&credential, &token, &err);
     bool has_text = is_read && (is_hash ? secret_hash_format(token_slice(&token), text)

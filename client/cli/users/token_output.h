@@ -6,7 +6,6 @@
 #define KTH_CLIENT_CLI_USERS_TOKEN_OUTPUT_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 struct token_output {
     char path[PATH_MAX]; /* The file to replace, which is the target of any symbolic link. */

@@ -53,7 +53,7 @@ struct watchdog_options {
 
 /* Runs the watchdog. Call this in a child that was forked with all signals blocked. It uses only
  * async-signal-safe functions, so the parent may be multithreaded. */
-_Noreturn void watchdog_run(const struct watchdog_options *options);
+[[noreturn]] void watchdog_run(const struct watchdog_options *options);
 
 /* Renames this process to "job-keeper", so that the watchdog survives if a user kills all processes
  * named kathikon. */

@@ -10,17 +10,17 @@
 #include "raft_fsm/base/text.h"
 #include "rpc/client/os.h"
 
-_Static_assert(KTH_BATCH_FAILURES == KTH_BATCH_FAILED_MAX,
-               "the public constant must match limits.h");
-_Static_assert((int)KTH_BATCH_OPEN == (int)BATCH_OPEN &&
-                   (int)KTH_BATCH_CLOSED == (int)BATCH_CLOSED &&
-                   (int)KTH_BATCH_SUCCEEDED == (int)BATCH_SUCCEEDED &&
-                   (int)KTH_BATCH_FAILED == (int)BATCH_FAILED,
-               "public and internal values must match");
-_Static_assert((int)KTH_BATCH_WHEN_ENDED == (int)BATCH_WHEN_ENDED &&
-                   (int)KTH_BATCH_WHEN_SUCCEEDED == (int)BATCH_WHEN_SUCCEEDED &&
-                   (int)KTH_BATCH_WHEN_FAILED == (int)BATCH_WHEN_FAILED,
-               "public and internal values must match");
+static_assert(KTH_BATCH_FAILURES == KTH_BATCH_FAILED_MAX,
+              "the public constant must match limits.h");
+static_assert((int)KTH_BATCH_OPEN == (int)BATCH_OPEN &&
+                  (int)KTH_BATCH_CLOSED == (int)BATCH_CLOSED &&
+                  (int)KTH_BATCH_SUCCEEDED == (int)BATCH_SUCCEEDED &&
+                  (int)KTH_BATCH_FAILED == (int)BATCH_FAILED,
+              "public and internal values must match");
+static_assert((int)KTH_BATCH_WHEN_ENDED == (int)BATCH_WHEN_ENDED &&
+                  (int)KTH_BATCH_WHEN_SUCCEEDED == (int)BATCH_WHEN_SUCCEEDED &&
+                  (int)KTH_BATCH_WHEN_FAILED == (int)BATCH_WHEN_FAILED,
+              "public and internal values must match");
 
 void kth_new_batch_init(struct kth_new_batch *batch)
 {

@@ -7,10 +7,10 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/queries/operate.h"
 
-_Static_assert((int)KTH_GROUP_BLOCKED_BY_LIMIT == (int)GROUP_BLOCK_LIMIT &&
-                   (int)KTH_GROUP_BLOCKED_BY_ORDER == (int)GROUP_BLOCK_HOLDER &&
-                   (int)KTH_GROUP_BLOCKED_BY_RATE == (int)GROUP_BLOCK_RATE,
-               "public and internal values must match");
+static_assert((int)KTH_GROUP_BLOCKED_BY_LIMIT == (int)GROUP_BLOCK_LIMIT &&
+                  (int)KTH_GROUP_BLOCKED_BY_ORDER == (int)GROUP_BLOCK_HOLDER &&
+                  (int)KTH_GROUP_BLOCKED_BY_RATE == (int)GROUP_BLOCK_RATE,
+              "public and internal values must match");
 
 /* ---- Rules ---- */
 

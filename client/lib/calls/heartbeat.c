@@ -219,10 +219,10 @@ enum kth_status kth_heartbeat(struct kth_client *client, struct kth_held_list **
 
 /* ---- Control requests ---- */
 
-_Static_assert((int)KTH_WISH_QUIET == (int)SESSION_WISH_QUIET,
-               "public and internal values must match");
-_Static_assert((int)KTH_WISH_STOP == (int)SESSION_WISH_STOP,
-               "public and internal values must match");
+static_assert((int)KTH_WISH_QUIET == (int)SESSION_WISH_QUIET,
+              "public and internal values must match");
+static_assert((int)KTH_WISH_STOP == (int)SESSION_WISH_STOP,
+              "public and internal values must match");
 
 static void encode_opening(const struct kth_client *client, const struct kth_id *session,
                            struct buffer *to)

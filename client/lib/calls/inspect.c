@@ -10,11 +10,11 @@
 #include "raft_fsm/command/queries/operate.h"
 #include "rpc/client/values/payload.h"
 
-_Static_assert(KTH_AFTER == KTH_AFTER_MAX, "the public constant must match limits.h");
-_Static_assert((int)KTH_IF_FAILED_CANCEL == (int)JOB_AFTER_CANCEL &&
-                   (int)KTH_IF_FAILED_RUN == (int)JOB_AFTER_RUN &&
-                   (int)KTH_IF_FAILED_WAIT == (int)JOB_AFTER_WAIT,
-               "public and internal values must match");
+static_assert(KTH_AFTER == KTH_AFTER_MAX, "the public constant must match limits.h");
+static_assert((int)KTH_IF_FAILED_CANCEL == (int)JOB_AFTER_CANCEL &&
+                  (int)KTH_IF_FAILED_RUN == (int)JOB_AFTER_RUN &&
+                  (int)KTH_IF_FAILED_WAIT == (int)JOB_AFTER_WAIT,
+              "public and internal values must match");
 
 /* ---- One job ---- */
 

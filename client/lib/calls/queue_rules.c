@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-_Static_assert(KTH_RULE_DEAD_LETTER == ATTRIBUTES_DEAD_LETTER &&
-                   KTH_RULE_WAITING_MAX == ATTRIBUTES_WAITING_MAX,
-               "the mask is sent unchanged");
-_Static_assert(sizeof(((struct kth_queue_rules *)0)->dead_letter_queue) > KTH_QUEUE_NAME_MAX,
-               "the field must hold the longest name");
+static_assert(KTH_RULE_DEAD_LETTER == ATTRIBUTES_DEAD_LETTER &&
+                  KTH_RULE_WAITING_MAX == ATTRIBUTES_WAITING_MAX,
+              "the mask is sent unchanged");
+static_assert(sizeof(((struct kth_queue_rules *)0)->dead_letter_queue) > KTH_QUEUE_NAME_MAX,
+              "the field must hold the longest name");
 
 enum kth_status queue_facts_get(struct kth_client *client, const char *queue, struct call *call_out,
                                 struct queue_facts *facts_out)

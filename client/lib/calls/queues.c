@@ -124,9 +124,9 @@ enum kth_status kth_queue_paused(struct kth_client *client, const char *queue,
     return status;
 }
 
-_Static_assert(sizeof(((struct kth_queue_note *)0)->by) == KTH_USER_NAME_MAX + 1 &&
-                   sizeof(((struct kth_queue_note *)0)->reason) == KTH_PAUSE_REASON_MAX + 1,
-               "the fields must hold the longest strings that pause_result_decode() accepts");
+static_assert(sizeof(((struct kth_queue_note *)0)->by) == KTH_USER_NAME_MAX + 1 &&
+                  sizeof(((struct kth_queue_note *)0)->reason) == KTH_PAUSE_REASON_MAX + 1,
+              "the fields must hold the longest strings that pause_result_decode() accepts");
 
 void kth_queue_info_free(struct kth_queue_info *info)
 {

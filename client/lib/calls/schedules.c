@@ -9,12 +9,12 @@
 #include "raft_fsm/command/queries/operate.h"
 #include "rpc/client/values/payload.h"
 
-_Static_assert(KTH_SCHEDULE_PAST == KTH_SCHEDULE_PAST_MAX,
-               "the public constant must match limits.h");
-_Static_assert((int)KTH_MISSED_SKIP == (int)SCHEDULE_MISSED_SKIP &&
-                   (int)KTH_MISSED_ONCE == (int)SCHEDULE_MISSED_ONCE &&
-                   (int)KTH_MISSED_ALL == (int)SCHEDULE_MISSED_ALL,
-               "public and internal values must match");
+static_assert(KTH_SCHEDULE_PAST == KTH_SCHEDULE_PAST_MAX,
+              "the public constant must match limits.h");
+static_assert((int)KTH_MISSED_SKIP == (int)SCHEDULE_MISSED_SKIP &&
+                  (int)KTH_MISSED_ONCE == (int)SCHEDULE_MISSED_ONCE &&
+                  (int)KTH_MISSED_ALL == (int)SCHEDULE_MISSED_ALL,
+              "public and internal values must match");
 
 void kth_new_schedule_init(struct kth_new_schedule *schedule)
 {

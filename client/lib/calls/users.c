@@ -11,8 +11,8 @@
 #include "rpc/client/values/user_rights.h"
 #include "rpc/net/secret.h"
 
-_Static_assert(KTH_TOKEN_SIZE == SECRET_TOKEN_SIZE && KTH_USER_TOKENS == KTH_TOKENS_MAX,
-               "the public constants must match the internal ones");
+static_assert(KTH_TOKEN_SIZE == SECRET_TOKEN_SIZE && KTH_USER_TOKENS == KTH_TOKENS_MAX,
+              "the public constants must match the internal ones");
 
 /* ---- Listing ---- */
 

@@ -10,7 +10,7 @@
  * connection counts as congested for this much longer. */
 #define LINGER_MS 60000u
 
-static _Thread_local uint64_t congested_until_ms; /* Each worker has one heartbeat thread. */
+static thread_local uint64_t congested_until_ms; /* Each worker has one heartbeat thread. */
 
 struct bypass {
     struct shared_engine engine;

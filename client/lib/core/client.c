@@ -26,10 +26,10 @@
 #define NODES_VARIABLE             "KATHIKON_NODES"
 
 /* Error message of a failed kth_client_open(), which has no handle to store the message in. */
-static _Thread_local char open_error[ENDPOINTS_WHY_SIZE + 64];
+static thread_local char open_error[ENDPOINTS_WHY_SIZE + 64];
 
 /* This thread's last error message, and the number of the handle that it belongs to. */
-static _Thread_local struct {
+static thread_local struct {
     uint64_t client;
     char message[CLIENT_ERROR_SIZE];
 } last_error;

@@ -5,8 +5,6 @@
 #ifndef KTH_CLIENT_LIB_CORE_DROPPED_RESULT_H
 #define KTH_CLIENT_LIB_CORE_DROPPED_RESULT_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 
 #define DROPPED_RESULT_SIZE 160u

@@ -55,7 +55,7 @@ size_t public_jobs_find_unset(const struct kth_new_job *given, size_t count)
 
 static void report(const struct pending_job *job, struct kth_new_job *to)
 {
-    _Static_assert(sizeof to->error == sizeof job->error, "the message is copied whole");
+    static_assert(sizeof to->error == sizeof job->error, "the message is copied whole");
     to->id = job->spec.id;
     to->status = job->status;
     to->state = job->state;

@@ -1,6 +1,6 @@
 #include "client/lib/core/rules.h"
 
-_Static_assert(KTH_GROUP_SIZE == KTH_GROUP_KEY_MAX + 1, "the public constant must match");
+static_assert(KTH_GROUP_SIZE == KTH_GROUP_KEY_MAX + 1, "the public constant must match");
 
 bool rules_are_set(const struct kth_job_rules *rules)
 {

@@ -6,7 +6,6 @@
 #ifndef KTH_CLIENT_LIB_WORKER_OPEN_CLAIMS_H
 #define KTH_CLIENT_LIB_WORKER_OPEN_CLAIMS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -54,7 +54,7 @@ static const char *fault_of(const struct kth_worker_options *options)
 static const char *read_variable_ms(const char *name, uint32_t ms_min, uint32_t ms_max,
                                     uint32_t *ms_out)
 {
-    static _Thread_local struct error err;
+    static thread_local struct error err;
     char *text = NULL;
     if (variable_read(name, &text, &err) != KTH_OK) return err.text;
     if (text == NULL) return NULL;

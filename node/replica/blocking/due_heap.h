@@ -5,7 +5,6 @@
 #ifndef KTH_NODE_REPLICA_BLOCKING_DUE_HEAP_H
 #define KTH_NODE_REPLICA_BLOCKING_DUE_HEAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

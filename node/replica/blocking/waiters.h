@@ -13,7 +13,6 @@
 #ifndef KTH_NODE_REPLICA_BLOCKING_WAITERS_H
 #define KTH_NODE_REPLICA_BLOCKING_WAITERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

@@ -9,7 +9,6 @@
 #ifndef KTH_NODE_REPLICA_BLOCKING_WATCHERS_H
 #define KTH_NODE_REPLICA_BLOCKING_WATCHERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/replica/blocking/due_heap.h"

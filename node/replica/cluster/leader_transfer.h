@@ -2,7 +2,6 @@
 #ifndef KTH_NODE_REPLICA_CLUSTER_LEADER_TRANSFER_H
 #define KTH_NODE_REPLICA_CLUSTER_LEADER_TRANSFER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/status.h"

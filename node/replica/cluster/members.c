@@ -11,9 +11,9 @@
 #define INSTANCE_DIGITS 16u
 #define PERMANENT_MARK  '!'
 
-_Static_assert(MEMBERS_MAX <= PEER_SERVERS_MAX, "the peer protocol must fit all members");
-_Static_assert(KTH_MEMBER_ADDRESS_MAX + 1 + INSTANCE_DIGITS <= PEER_ADDRESS_MAX,
-               "an address and an instance id must fit");
+static_assert(MEMBERS_MAX <= PEER_SERVERS_MAX, "the peer protocol must fit all members");
+static_assert(KTH_MEMBER_ADDRESS_MAX + 1 + INSTANCE_DIGITS <= PEER_ADDRESS_MAX,
+              "an address and an instance id must fit");
 
 const struct member *members_find_const(const struct members *members, uint64_t id)
 {

@@ -7,7 +7,6 @@
 #ifndef KTH_NODE_REPLICA_CLUSTER_MEMBERS_H
 #define KTH_NODE_REPLICA_CLUSTER_MEMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <raft.h>

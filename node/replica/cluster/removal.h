@@ -6,7 +6,6 @@
 #ifndef KTH_NODE_REPLICA_CLUSTER_REMOVAL_H
 #define KTH_NODE_REPLICA_CLUSTER_REMOVAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/net/error.h"

@@ -2,7 +2,6 @@
 #ifndef KTH_NODE_REPLICA_CLUSTER_VOTERS_H
 #define KTH_NODE_REPLICA_CLUSTER_VOTERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replica;

@@ -13,7 +13,6 @@
 #ifndef KTH_NODE_REPLICA_FAILOVER_BLOCKED_PORT_H
 #define KTH_NODE_REPLICA_FAILOVER_BLOCKED_PORT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

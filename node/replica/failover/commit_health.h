@@ -9,7 +9,6 @@
 #ifndef KTH_NODE_REPLICA_FAILOVER_COMMIT_HEALTH_H
 #define KTH_NODE_REPLICA_FAILOVER_COMMIT_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replica;

@@ -9,7 +9,6 @@
 #ifndef KTH_NODE_REPLICA_FAILOVER_DISK_HEALTH_H
 #define KTH_NODE_REPLICA_FAILOVER_DISK_HEALTH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A follower sets this bit in the features field of its AppendEntries responses while it has been

@@ -13,7 +13,6 @@
 #define KTH_NODE_REPLICA_FAILOVER_ELECTION_H
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct replica;

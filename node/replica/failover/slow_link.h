@@ -15,7 +15,6 @@
 #ifndef KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
 #define KTH_NODE_REPLICA_FAILOVER_SLOW_LINK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define SLOW_LINK_TIMEOUTS 10u

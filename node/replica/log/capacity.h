@@ -2,7 +2,6 @@
 #ifndef KTH_NODE_REPLICA_LOG_CAPACITY_H
 #define KTH_NODE_REPLICA_LOG_CAPACITY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

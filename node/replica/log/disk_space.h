@@ -7,8 +7,6 @@
 #ifndef KTH_NODE_REPLICA_LOG_DISK_SPACE_H
 #define KTH_NODE_REPLICA_LOG_DISK_SPACE_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/command/types/state_max_command.h"
 
 struct replica;

@@ -7,7 +7,6 @@
 #ifndef KTH_NODE_REPLICA_LOG_LOG_CACHE_H
 #define KTH_NODE_REPLICA_LOG_LOG_CACHE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

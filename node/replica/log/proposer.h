@@ -18,7 +18,6 @@
 #ifndef KTH_NODE_REPLICA_LOG_PROPOSER_H
 #define KTH_NODE_REPLICA_LOG_PROPOSER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -5,7 +5,6 @@
 #ifndef KTH_NODE_REPLICA_PAYLOADS_FILE_SPACE_H
 #define KTH_NODE_REPLICA_PAYLOADS_FILE_SPACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct pass_slice;

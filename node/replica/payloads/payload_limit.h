@@ -6,7 +6,6 @@
 #ifndef KTH_NODE_REPLICA_PAYLOADS_PAYLOAD_LIMIT_H
 #define KTH_NODE_REPLICA_PAYLOADS_PAYLOAD_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/command/types/state_max_command.h"

@@ -29,7 +29,6 @@
 #ifndef KTH_NODE_REPLICA_STARTUP_BOOTSTRAP_H
 #define KTH_NODE_REPLICA_STARTUP_BOOTSTRAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/peers/peer_codec.h"

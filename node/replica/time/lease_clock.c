@@ -5,7 +5,7 @@
 #define STEP_MS_MAX (KTH_LEASE_MS_MIN / 2)
 #define RECORD_MS   1000u /* A crash of the leader extends a lease by about this much at most. */
 
-_Static_assert(STEP_MS_MAX > 2 * UPKEEP_MS, "an idle leader must not look paused");
+static_assert(STEP_MS_MAX > 2 * UPKEEP_MS, "an idle leader must not look paused");
 
 void lease_clock_start(struct replica *r)
 {

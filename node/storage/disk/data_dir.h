@@ -4,8 +4,6 @@
 #ifndef KTH_NODE_STORAGE_DISK_DATA_DIR_H
 #define KTH_NODE_STORAGE_DISK_DATA_DIR_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/status.h"
 #include "rpc/net/error.h"
 

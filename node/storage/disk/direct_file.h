@@ -10,7 +10,6 @@
 #ifndef KTH_NODE_STORAGE_DISK_DIRECT_FILE_H
 #define KTH_NODE_STORAGE_DISK_DIRECT_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -92,7 +92,7 @@ void file_close(struct disk_file *file)
  * to 2 MiB as a unit, so one bad sector also hides the intact blocks around it. */
 static ssize_t read_uncached(int fd, uint8_t *to, size_t size, uint64_t offset)
 {
-    _Alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
+    alignas(DISK_BLOCK_BYTES) uint8_t block[DISK_BLOCK_BYTES];
     size_t skip = offset % DISK_BLOCK_BYTES;
     int flags = fcntl(fd, F_GETFL);
     ssize_t n = -1;

@@ -2,8 +2,6 @@
 #ifndef KTH_NODE_STORAGE_DISK_DISK_FILE_H
 #define KTH_NODE_STORAGE_DISK_DISK_FILE_H
 
-#include <stdbool.h>
-
 #include "node/interfaces/disk.h"
 #include "node/storage/disk/direct_file.h"
 #include "node/storage/disk/disk_watch.h"

@@ -8,7 +8,6 @@
 #ifndef KTH_NODE_STORAGE_DISK_DISK_RING_H
 #define KTH_NODE_STORAGE_DISK_DISK_RING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

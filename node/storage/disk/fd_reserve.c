@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <unistd.h>
 
 void fd_reserve_init(struct fd_reserve *reserve, int dir_fd)

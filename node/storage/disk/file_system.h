@@ -3,7 +3,6 @@
 #ifndef KTH_NODE_STORAGE_DISK_FILE_SYSTEM_H
 #define KTH_NODE_STORAGE_DISK_FILE_SYSTEM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

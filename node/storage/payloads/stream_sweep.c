@@ -7,7 +7,7 @@
 
 #define PART_BYTES_MAX (SNAPSHOT_CHUNK_BYTES + SNAPSHOT_CHUNK_REFS * PAYLOAD_REF_BYTES)
 
-_Static_assert(SNAPSHOT_HEADER_BYTES <= PART_BYTES_MAX, "the header must fit in a part");
+static_assert(SNAPSHOT_HEADER_BYTES <= PART_BYTES_MAX, "the header must fit in a part");
 
 /* The file is read in parts. The first part is the header, and the others are manifest chunks. */
 struct stream_sweep {

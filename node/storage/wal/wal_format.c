@@ -28,7 +28,7 @@ static const uint8_t magic[8] = {'K', 'T', 'H', 'W', 'A', 'L', '0', '1'};
 #define RECORD_PAYLOAD_HASH  32u
 #define RECORD_HASH          40u
 
-_Static_assert(RECORD_HASH + 8u == WAL_RECORD_BYTES, "the checksum ends the record header");
+static_assert(RECORD_HASH + 8u == WAL_RECORD_BYTES, "the checksum ends the record header");
 
 void wal_name(uint64_t seq, char name_out[WAL_NAME_SIZE])
 {

@@ -5,7 +5,6 @@
 #ifndef KTH_NODE_STORAGE_WAL_WAL_FORMAT_H
 #define KTH_NODE_STORAGE_WAL_WAL_FORMAT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

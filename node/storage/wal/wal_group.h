@@ -5,8 +5,6 @@
 #ifndef KTH_NODE_STORAGE_WAL_WAL_GROUP_H
 #define KTH_NODE_STORAGE_WAL_WAL_GROUP_H
 
-#include <stdbool.h>
-
 #include "node/storage/wal/wal_segment.h"
 #include "raft_fsm/base/buffer.h"
 

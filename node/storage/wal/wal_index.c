@@ -7,7 +7,7 @@
 
 #define CAPACITY_FIRST 1024u
 
-_Static_assert(sizeof(struct wal_item) <= 32, "the index of a long log must stay small");
+static_assert(sizeof(struct wal_item) <= 32, "the index of a long log must stay small");
 
 void wal_index_init(struct wal_index *index, uint64_t first)
 {

@@ -4,7 +4,6 @@
 #ifndef KTH_NODE_STORAGE_WAL_WAL_INDEX_H
 #define KTH_NODE_STORAGE_WAL_WAL_INDEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

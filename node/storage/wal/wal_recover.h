@@ -6,8 +6,6 @@
 #ifndef KTH_NODE_STORAGE_WAL_WAL_RECOVER_H
 #define KTH_NODE_STORAGE_WAL_WAL_RECOVER_H
 
-#include <stdbool.h>
-
 #include "node/storage/wal/wal.h"
 #include "node/storage/wal/wal_index.h"
 #include "node/storage/wal/wal_segment.h"

@@ -10,7 +10,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_COW_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_COW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cow_garbage; /* Opaque node in a list of allocations waiting to be freed. */

@@ -8,7 +8,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_HASH_INDEX_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_HASH_INDEX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct hash_table {

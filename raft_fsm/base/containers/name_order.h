@@ -5,7 +5,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_NAME_ORDER_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_NAME_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

@@ -12,7 +12,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_PAGES_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_PAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

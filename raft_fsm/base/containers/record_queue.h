@@ -9,7 +9,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_RECORD_QUEUE_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_RECORD_QUEUE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/containers/cow.h"

@@ -5,7 +5,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_SLOT_LIST_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_SLOT_LIST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

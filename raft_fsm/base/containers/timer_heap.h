@@ -8,7 +8,6 @@
 #ifndef KTH_RAFT_FSM_BASE_CONTAINERS_TIMER_HEAP_H
 #define KTH_RAFT_FSM_BASE_CONTAINERS_TIMER_HEAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/containers/chunks.h"

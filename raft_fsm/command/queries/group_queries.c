@@ -3,7 +3,7 @@
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job_rules.h"
 
-_Static_assert(KTH_PAGE_MAX == 1000, "texts");
+static_assert(KTH_PAGE_MAX == 1000, "texts");
 
 enum kth_status validate_query_groups(const struct query_groups *query, const char **why)
 {

@@ -3,8 +3,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_QUERIES_GROUP_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_QUERIES_GROUP_QUERIES_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 

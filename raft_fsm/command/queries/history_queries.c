@@ -1,7 +1,7 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 
-_Static_assert(KTH_WORKER_NAME_MAX == 255, "texts");
+static_assert(KTH_WORKER_NAME_MAX == 255, "texts");
 
 enum kth_status validate_history(const struct query_history *query, const char **why)
 {

@@ -5,8 +5,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_QUERIES_HISTORY_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_QUERIES_HISTORY_QUERIES_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 
 /* The counters that are kept for all jobs, per queue and per task. */
@@ -37,7 +35,7 @@ struct history_sample {
     uint32_t took[HISTORY_BUCKETS]; /* Histogram of the run time of finished attempts. */
 };
 #define HISTORY_SAMPLE_WORDS 49u
-_Static_assert(sizeof(struct history_sample) == 4 * HISTORY_SAMPLE_WORDS, "only words");
+static_assert(sizeof(struct history_sample) == 4 * HISTORY_SAMPLE_WORDS, "only words");
 
 /* The body of QUERY_HISTORY (all jobs or one task) and QUERY_QUEUE_HISTORY (one queue). */
 struct query_history {

@@ -3,8 +3,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_QUERIES_NODE_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_QUERIES_NODE_QUERIES_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/bytes.h"
 #include "raft_fsm/base/status.h"

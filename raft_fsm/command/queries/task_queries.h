@@ -4,8 +4,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_QUERIES_TASK_QUERIES_H
 #define KTH_RAFT_FSM_COMMAND_QUERIES_TASK_QUERIES_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 
 #define TASKS_PERIOD_MS_MIN     60000u

@@ -1,7 +1,7 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 
-_Static_assert(USAGE_LIMIT_COUNT == 6 && USAGE_KIND_COUNT == 11, "a response never grows");
+static_assert(USAGE_LIMIT_COUNT == 6 && USAGE_KIND_COUNT == 11, "a response never grows");
 
 #define FIELDS_limit_usage(F) F(u64, max), F(u64, used), F(u64, needed)
 

@@ -6,8 +6,8 @@
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/command/queries/operate.h"
 
-_Static_assert(KTH_PAGE_MAX == 1000 && KTH_BATCH_NOTE_MAX == 255 && KTH_WAIT_MS_MAX == 600000,
-               "texts");
+static_assert(KTH_PAGE_MAX == 1000 && KTH_BATCH_NOTE_MAX == 255 && KTH_WAIT_MS_MAX == 600000,
+              "texts");
 
 /* The hash seed for the ids of callback jobs. Schedules derive their job ids with the same hash,
  * seeded with the occurrence time. UINT64_MAX is not a valid time, so the id of a callback job does

@@ -4,7 +4,7 @@
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/result.h"
 
-_Static_assert(KTH_MEMBER_ADDRESS_MAX == 238, "texts");
+static_assert(KTH_MEMBER_ADDRESS_MAX == 238, "texts");
 
 static bool is_printable(struct slice text)
 {

@@ -7,7 +7,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_CLUSTER_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_CLUSTER_COMMANDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

@@ -1,7 +1,7 @@
 #include "raft_fsm/command/decode.h"
 
-_Static_assert(KTH_PAGE_MAX == 1000 && KTH_DEAD_MAX == 1000, "texts");
-_Static_assert(KTH_DEAD_TEXT_MAX == 255, "texts");
+static_assert(KTH_PAGE_MAX == 1000 && KTH_DEAD_MAX == 1000, "texts");
+static_assert(KTH_DEAD_TEXT_MAX == 255, "texts");
 
 /* Returns an error message if @filter is invalid, or NULL. Only lengths are checked, because a
  * malformed name simply matches no job. */

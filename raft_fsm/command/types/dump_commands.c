@@ -1,7 +1,7 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 
-_Static_assert(IMPORT_COUNT_MAX == 1000 && KTH_TIME_MS_MAX == 253402300799999, "texts");
+static_assert(IMPORT_COUNT_MAX == 1000 && KTH_TIME_MS_MAX == 253402300799999, "texts");
 
 /* The offset of the u32 size of the items in an IMPORT, which follows the other fields. */
 #define ITEMS_SIZE_AT (COMMAND_HEADER_BYTES + 1u + 8u + 8u)

@@ -6,8 +6,8 @@
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job.h"
 
-_Static_assert(KTH_WAIT_MS_MAX == 600000 && KTH_PAGE_MAX == 1000, "texts");
-_Static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
+static_assert(KTH_WAIT_MS_MAX == 600000 && KTH_PAGE_MAX == 1000, "texts");
+static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
 
 #define WHY_WAIT "wait_ms is out of range; it must be at most 600000"
 

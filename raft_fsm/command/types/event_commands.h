@@ -5,7 +5,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_EVENT_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_EVENT_COMMANDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

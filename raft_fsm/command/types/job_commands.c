@@ -1,9 +1,9 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/decode.h"
 
-_Static_assert(KTH_NOTE_MAX == 255 && ACTIONS_MAX == 1000, "texts");
-_Static_assert(KTH_CHECKPOINT_MAX == 32768, "texts");
-_Static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
+static_assert(KTH_NOTE_MAX == 255 && ACTIONS_MAX == 1000, "texts");
+static_assert(KTH_CHECKPOINT_MAX == 32768, "texts");
+static_assert(KTH_TIME_MS_MAX == 253402300799999, "texts");
 
 enum kth_status validate_progress(const struct command_progress *progress, const char **why)
 {

@@ -3,7 +3,7 @@
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job.h"
 
-_Static_assert(KTH_PURGE_MAX == 1000, "texts");
+static_assert(KTH_PURGE_MAX == 1000, "texts");
 
 void queue_settings_encode(struct buffer *to, const struct kth_queue_settings *settings)
 {
@@ -36,7 +36,7 @@ enum kth_status validate_queue_name(const struct command_queue_name *name, const
     return text_is_queue_name(name->queue) ? KTH_OK : reject(WHY_QUEUE, why);
 }
 
-_Static_assert(KTH_PAUSE_REASON_MAX == 200 && KTH_USER_NAME_MAX == 64, "texts");
+static_assert(KTH_PAUSE_REASON_MAX == 200 && KTH_USER_NAME_MAX == 64, "texts");
 
 enum kth_status validate_queue_pause(const struct command_queue_pause *pause, const char **why)
 {

@@ -8,8 +8,8 @@
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/queries/operate.h"
 
-_Static_assert(KTH_CRON_MAX == 256 && KTH_ZONE_MAX == 64, "texts");
-_Static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
+static_assert(KTH_CRON_MAX == 256 && KTH_ZONE_MAX == 64, "texts");
+static_assert(KTH_QUEUE_NAME_MAX == 128, "texts");
 
 #define WHY_NAME "invalid schedule name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]"
 

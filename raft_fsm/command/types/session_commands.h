@@ -6,8 +6,6 @@
 #ifndef KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 #define KTH_RAFT_FSM_COMMAND_TYPES_SESSION_COMMANDS_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/base/job_id.h"
 #include "raft_fsm/base/status.h"

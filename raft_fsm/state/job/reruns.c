@@ -9,7 +9,7 @@ struct links {
     struct kth_id ids[LINKS_MAX]; /* The newest copy is first, and the unused ids are zero. */
 };
 
-_Static_assert(sizeof(struct links) == 64, "job_options.c checks this size");
+static_assert(sizeof(struct links) == 64, "job_options.c checks this size");
 
 /* Copies the job's option @kind to @value_out, which must have its size. Returns false if it is absent. */
 static bool read_option(const struct job *job, enum job_option kind, void *value_out)

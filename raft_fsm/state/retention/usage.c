@@ -151,7 +151,7 @@ struct usage_report fsm_usage_report(const struct fsm *fsm)
 
 /* The library's public struct for a job's outcome holds an error of this size. */
 #define X(name, key, description, remedy) \
-    _Static_assert(sizeof SIZE_ERROR("payload_max", description, remedy) <= 128, "too long");
+    static_assert(sizeof SIZE_ERROR("payload_max", description, remedy) <= 128, "too long");
 USAGE_KINDS(X)
 #undef X
 

@@ -1,7 +1,5 @@
 #include "rpc/api/bulk/upload_line.h"
 
-#include <stdbool.h>
-
 #define PACE_MS_FIRST 250u /* Assumed until the first result, so that a burst starts gradually. */
 #define MARGIN        2u   /* The pace varies, and the gate skips commands near their deadline. */
 

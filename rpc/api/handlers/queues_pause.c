@@ -229,7 +229,7 @@ static struct bulk_pause *bulk_pause_new(struct api_request *request, bool pause
 static void pause_many(struct api_request *request, bool paused)
 {
     enum { QUEUES, WHERE, REASON, NAMES };
-    _Static_assert(NAMES <= FIELDS_MAX, "struct fields must hold every key");
+    static_assert(NAMES <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const names[NAMES] = {"queues", "where", "reason"};
     struct fields fields;
     struct fields nothing; /* There are no filter keys, so `where` must be {}. */

@@ -186,7 +186,7 @@ static uint64_t process_of(const struct api_request *request)
 void session_open(struct api_request *request)
 {
     enum { NAME, HOST, PID, TTL, TASKS, KEYS };
-    _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
+    static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const keys[KEYS] = {"name", "host", "pid", "ttl_ms", "tasks"};
     struct fields fields;
     fields_init(&fields, request->body, keys, KEYS, &request->texts);

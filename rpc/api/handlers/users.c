@@ -167,7 +167,7 @@ static void on_token(struct api_request *request)
 void token_add(struct api_request *request)
 {
     enum { HASH, EXPIRES_AT, EXPIRES_IN, KEYS };
-    _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
+    static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const keys[KEYS] = {"hash", "expires_at_ms", "expires_in_ms"};
     struct fields fields;
     struct command_user_set set = {.what = USER_ADD_TOKEN, .name = request->names[0]};

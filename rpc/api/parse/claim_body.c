@@ -8,7 +8,7 @@
 /* WAIT_MS comes last, because a carried claim takes all the keys before it. */
 enum { QUEUES, COUNT, PREFETCH, LEASE_MS, SESSION, NUMBER, WAIT_MS, KEYS };
 
-_Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
+static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 static const char *const keys[KEYS] = {
     [QUEUES] = "queues",   [COUNT] = "count",   [LEASE_MS] = "lease_ms", [WAIT_MS] = "wait_ms",
     [SESSION] = "session", [NUMBER] = "number", [PREFETCH] = "prefetch",

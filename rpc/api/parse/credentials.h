@@ -8,8 +8,6 @@
 #ifndef KTH_RPC_API_PARSE_CREDENTIALS_H
 #define KTH_RPC_API_PARSE_CREDENTIALS_H
 
-#include <stdbool.h>
-
 #include "rpc/client/values/token.h"
 #include "rpc/net/secret.h"
 

@@ -65,7 +65,7 @@ static struct progress read_progress(struct slice object, struct buffer *texts,
         CANCEL,
         KEYS
     };
-    _Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
+    static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
     static const char *const keys[KEYS] = {"id",           "state",           "attempts",
                                            "max_attempts", "inserted_at_ms",  "available_at_ms",
                                            "unique_until", "cancel_requested"};

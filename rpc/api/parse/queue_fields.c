@@ -12,7 +12,7 @@ enum {
     KEY_name = KEY_attributes + QUEUE_ATTRIBUTE_KEY_COUNT,
     SHOWN_KEYS
 };
-_Static_assert(SHOWN_KEYS <= FIELDS_MAX, "struct fields must hold every key");
+static_assert(SHOWN_KEYS <= FIELDS_MAX, "struct fields must hold every key");
 
 static const char *const keys[SHOWN_KEYS] = {
 #define X(width, name, mask) #name,
@@ -41,10 +41,10 @@ static uint64_t setting(struct fields *fields, size_t key, uint64_t most)
 static uint32_t take_settings(struct fields *fields, struct kth_queue_settings *settings)
 {
     uint32_t mask = 0;
-#define X(width, name, group)                                                                  \
-    if (fields->values[KEY_##name].size > 0) {                                                 \
-        mask |= (group);                                                                       \
-        settings->name = (__typeof__(settings->name))setting(fields, KEY_##name, MAX_##width); \
+#define X(width, name, group)                                                              \
+    if (fields->values[KEY_##name].size > 0) {                                             \
+        mask |= (group);                                                                   \
+        settings->name = (typeof(settings->name))setting(fields, KEY_##name, MAX_##width); \
     }
     KTH_QUEUE_FIELDS(X)
 #undef X

@@ -7,7 +7,7 @@
 #include "rpc/json/user_input.h"
 
 enum { CRON, ZONE, MISSED, SKIP_OVERLAP, JOB, DRY, REVISION, NAME, PAUSED, RECORD, KEYS };
-_Static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
+static_assert(KEYS <= FIELDS_MAX, "struct fields must hold every key");
 
 static const char *const keys[KEYS] = {"cron", "zone",     "missed", "skip_overlap", "job",
                                        "dry",  "revision", "name",   "paused",       "record"};

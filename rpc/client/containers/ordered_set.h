@@ -7,7 +7,6 @@
 #ifndef KTH_RPC_CLIENT_CONTAINERS_ORDERED_SET_H
 #define KTH_RPC_CLIENT_CONTAINERS_ORDERED_SET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef KTH_RPC_CLIENT_CONTAINERS_REQUEST_IDS_H
 #define KTH_RPC_CLIENT_CONTAINERS_REQUEST_IDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 #ifndef KTH_RPC_CLIENT_VALUES_CURSOR_H
 #define KTH_RPC_CLIENT_VALUES_CURSOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "raft_fsm/base/bytes.h"

@@ -5,7 +5,6 @@
 #ifndef KTH_RPC_CLIENT_VALUES_PAYLOAD_H
 #define KTH_RPC_CLIENT_VALUES_PAYLOAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,8 +5,6 @@
 #ifndef KTH_RPC_CLIENT_VALUES_TOKEN_H
 #define KTH_RPC_CLIENT_VALUES_TOKEN_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/bytes.h"
 #include "rpc/net/error.h"
 #include "rpc/wire/message.h"

@@ -2,8 +2,6 @@
 #ifndef KTH_RPC_CLIENT_VALUES_USER_RIGHTS_H
 #define KTH_RPC_CLIENT_VALUES_USER_RIGHTS_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/command/types/user_commands.h"
 #include "rpc/net/error.h"

@@ -4,8 +4,6 @@
 #ifndef KTH_RPC_JSON_CONFIG_CONFIG_LINE_H
 #define KTH_RPC_JSON_CONFIG_CONFIG_LINE_H
 
-#include <stdbool.h>
-
 /* The settings of the CLI. Each row gives the global flag that the key sets, the key, and whether
  * a comment may follow the value. It may not if " ;" can be part of a valid value. */
 #define CONFIG_CLI_KEYS(X)      \

@@ -12,7 +12,6 @@
 #define KTH_RPC_NET_DNS_LOOKUP_H
 
 #include <netdb.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "rpc/net/dns/last_known.h"

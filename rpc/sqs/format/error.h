@@ -3,8 +3,6 @@
 #ifndef KTH_RPC_SQS_FORMAT_ERROR_H
 #define KTH_RPC_SQS_FORMAT_ERROR_H
 
-#include <stdbool.h>
-
 #include "raft_fsm/base/status.h"
 #include "raft_fsm/base/text.h"
 

@@ -7,7 +7,6 @@
 #ifndef KTH_TESTS_BENCH_CLUSTER_LOAD_H
 #define KTH_TESTS_BENCH_CLUSTER_LOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/bytes.h"

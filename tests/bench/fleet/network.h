@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_BENCH_FLEET_NETWORK_H
 #define KTH_TESTS_BENCH_FLEET_NETWORK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define NODES 3

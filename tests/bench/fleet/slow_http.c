@@ -5,7 +5,6 @@
 #include <err.h>
 #include <errno.h>
 #include <gnutls/gnutls.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -24,12 +23,12 @@
 #define WRAP(name, parameters)                 \
     int slow_##name parameters __asm__(#name); \
     int slow_##name parameters
-#define REAL(name) (__extension__(__typeof__(slow_##name) *) dlsym(RTLD_NEXT, #name))
+#define REAL(name) (__extension__(typeof(slow_##name) *) dlsym(RTLD_NEXT, #name))
 
 static int scale;
 static const char *switch_path;
-static _Thread_local bool is_http_thread, is_slow;
-static _Thread_local int64_t debt_us;
+static thread_local bool is_http_thread, is_slow;
+static thread_local int64_t debt_us;
 
 static const char *setting(const char *name)
 {
@@ -85,7 +84,7 @@ WRAP(listen, (int fd, int backlog))
 
 WRAP(accept4, (int listener, void *address, void *size, int flags))
 {
-    static _Thread_local int64_t burst_end_us; /* 0 between bursts. */
+    static thread_local int64_t burst_end_us; /* 0 between bursts. */
     if (burst_end_us == 0) burst_end_us = now_us() + BURST_US;
     errno = EAGAIN;
     int fd = now_us() < burst_end_us ? REAL(accept4)(listener, address, size, flags) : -1;

@@ -29,7 +29,7 @@ static const char *ask(struct peer_connection *connection, const char *subject, 
     return (const char *)in->data;
 }
 
-static _Noreturn void create(struct peer_connection *connection, char replicas)
+[[noreturn]] static void create(struct peer_connection *connection, char replicas)
 {
     char subject[128];
     char text[512];

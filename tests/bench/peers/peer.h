@@ -8,7 +8,6 @@
 #ifndef KTH_TESTS_BENCH_PEERS_PEER_H
 #define KTH_TESTS_BENCH_PEERS_PEER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -84,7 +83,7 @@ extern const struct peer_protocol peer_redis;
 extern struct peer_options peer_options;
 
 uint64_t peer_now_ns(void);
-_Noreturn void peer_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void peer_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 void peer_put(struct peer_connection *connection, const void *bytes, size_t size);
 void peer_print(struct peer_connection *connection, const char *format, ...)

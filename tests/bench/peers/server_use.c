@@ -1,7 +1,6 @@
 #include "tests/bench/peers/server_use.h"
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_CHAOS_FAULTS_FAULT_SETS_H
 #define KTH_TESTS_CHAOS_FAULTS_FAULT_SETS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct set {

@@ -5,7 +5,6 @@
 #ifndef KTH_TESTS_CHAOS_SCENARIOS_SCENARIOS_H
 #define KTH_TESTS_CHAOS_SCENARIOS_SCENARIOS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/chaos/testbed.h"

@@ -5,7 +5,6 @@
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_AGREEMENT_H
 #define KTH_TESTS_INTEGRATION_HARNESS_AGREEMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define AGREEMENT_SEEN 256u /* states that are remembered: the last ones */

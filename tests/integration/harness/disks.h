@@ -3,8 +3,6 @@
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_DISKS_H
 #define KTH_TESTS_INTEGRATION_HARNESS_DISKS_H
 
-#include <stdbool.h>
-
 /* Moves this process into a mount namespace of its own; without root also into a user namespace, in which
  * it is root. Before the first thread. False: this machine does not let us. */
 bool disks_enter(void);

@@ -49,8 +49,9 @@ void process_fail_with(int code)
     fail_code = code;
 }
 
-static _Noreturn void fail(const char *format, va_list args) __attribute__((format(printf, 1, 0)));
-static _Noreturn void fail(const char *format, va_list args)
+[[noreturn]] static void fail(const char *format, va_list args)
+    __attribute__((format(printf, 1, 0)));
+[[noreturn]] static void fail(const char *format, va_list args)
 {
     (void)vfprintf(stderr, format, args);
     (void)fputc('\n', stderr);
@@ -61,7 +62,7 @@ static _Noreturn void fail(const char *format, va_list args)
     _exit(fail_code);
 }
 
-_Noreturn void process_fail(const char *format, ...)
+[[noreturn]] void process_fail(const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -139,7 +140,7 @@ static void child_prepare(void)
     (void)signal(SIGPIPE, SIG_DFL);
 }
 
-static _Noreturn void child_exec(const char *const *argv)
+[[noreturn]] static void child_exec(const char *const *argv)
 {
     /* execvp() takes a char *const *, but changes nothing. */
     union {

@@ -6,7 +6,6 @@
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_PROCESS_H
 #define KTH_TESTS_INTEGRATION_HARNESS_PROCESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -58,7 +57,7 @@ unsigned file_count(const char *path, const char *text);
 bool file_contains(const char *path, const char *text);
 
 /* Ends the test program at once, after killing what it started. */
-_Noreturn void process_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
+[[noreturn]] void process_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Waits until @cond holds, and fails with the words behind it if it does not within @ms. */
 #define PROCESS_WAIT(ms, cond, ...)                                   \

@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_INTEGRATION_HARNESS_RAW_H
 #define KTH_TESTS_INTEGRATION_HARNESS_RAW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/command/result.h"

@@ -27,7 +27,7 @@ void *__wrap_calloc(size_t count, size_t size);
 void *__wrap_realloc(void *old, size_t size);
 void __wrap_free(void *memory);
 
-static _Thread_local struct {
+static thread_local struct {
     bool counts;
     unsigned fail_at; /* the so-manieth from now; 0: none */
     bool failed;

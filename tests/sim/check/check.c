@@ -38,7 +38,7 @@ static const struct checker *const all[] = {
 };
 
 #define COUNT (sizeof(all) / sizeof(all[0]))
-_Static_assert(COUNT <= CHECKERS_MAX, "each has its place");
+static_assert(COUNT <= CHECKERS_MAX, "each has its place");
 
 void checks_init(struct checks *checks)
 {

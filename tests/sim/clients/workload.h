@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_SIM_CLIENTS_WORKLOAD_H
 #define KTH_TESTS_SIM_CLIENTS_WORKLOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft_fsm/base/buffer.h"

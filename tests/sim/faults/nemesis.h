@@ -2,7 +2,6 @@
 #ifndef KTH_TESTS_SIM_FAULTS_NEMESIS_H
 #define KTH_TESTS_SIM_FAULTS_NEMESIS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/plan.h"

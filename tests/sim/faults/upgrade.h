@@ -2,7 +2,6 @@
 #ifndef KTH_TESTS_SIM_FAULTS_UPGRADE_H
 #define KTH_TESTS_SIM_FAULTS_UPGRADE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim;

@@ -4,7 +4,6 @@
 #ifndef KTH_TESTS_SIM_LINEAR_LINEAR_MODEL_H
 #define KTH_TESTS_SIM_LINEAR_LINEAR_MODEL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LINEAR_JOBS_MAX     200u

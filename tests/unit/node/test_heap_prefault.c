@@ -1,7 +1,6 @@
 /* test_heap_prefault.c - Tests that heap pages are faulted in before use, and that other
  * allocators work. */
 #include <poll.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>

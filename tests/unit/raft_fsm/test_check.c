@@ -52,13 +52,13 @@ static void assert_found(struct fixture *fx, const char *text)
 }
 
 /* Sets @field to @value, asserts that the check says @text, and sets it back. */
-#define FAULT(field, value, text)        \
-    do {                                 \
-        __typeof__(field) was = (field); \
-        (field) = (value);               \
-        assert_found(fx, text);          \
-        (field) = was;                   \
-        fx_check(fx);                    \
+#define FAULT(field, value, text)    \
+    do {                             \
+        typeof(field) was = (field); \
+        (field) = (value);           \
+        assert_found(fx, text);      \
+        (field) = was;               \
+        fx_check(fx);                \
     } while (0)
 
 TEST(faults_in_sums_are_found)

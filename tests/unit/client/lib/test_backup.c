@@ -35,7 +35,7 @@ int nanosleep(const struct timespec *duration, struct timespec *left)
 static _Atomic uint64_t response_ms;
 
 /* A slow network: the test's thread receives one byte at a time, and each byte takes byte_ms. */
-static _Thread_local uint32_t byte_ms;
+static thread_local uint32_t byte_ms;
 
 ssize_t recv(int fd, void *to, size_t size, int flags)
 {

@@ -3,7 +3,6 @@
 #ifndef KTH_TESTS_UNIT_NODE_PEERS_NET_FIXTURE_H
 #define KTH_TESTS_UNIT_NODE_PEERS_NET_FIXTURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

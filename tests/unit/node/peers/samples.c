@@ -1,6 +1,5 @@
 #include "tests/unit/node/peers/samples.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include <xxhash.h>

@@ -43,7 +43,7 @@ struct wal_rig {
     {                                                  \
         rig_test(state, true, setup, name, teardown);  \
     }                                                  \
-    static void name(__attribute__((unused)) void **state)
+    static void name([[maybe_unused]] void **state)
 
 /* Runs @test between the other two with rigs whose disks are as @has_thread says: see disk_mem_thread(). */
 void rig_test(void **state, bool has_thread, CMFixtureFunction setup, CMUnitTestFunction test,

@@ -4,7 +4,6 @@
 #ifndef KTH_TESTS_UNIT_RPC_HTTP_RAW_CLIENT_H
 #define KTH_TESTS_UNIT_RPC_HTTP_RAW_CLIENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>

@@ -24,7 +24,7 @@ enum MHD_Result slow_add(struct MHD_Daemon *daemon, int fd, const struct sockadd
 enum MHD_Result slow_add(struct MHD_Daemon *daemon, int fd, const struct sockaddr *from,
                          socklen_t size)
 {
-    __typeof__(slow_add) *add;
+    typeof(slow_add) *add;
     *(void **)&add = dlsym(RTLD_NEXT, "MHD_add_connection");
     handshakes++;
     virtual_clock_skip(handshake_ms);

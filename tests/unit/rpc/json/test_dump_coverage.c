@@ -21,9 +21,9 @@ enum {
 #undef X
 };
 
-#define X(type, last)                                                      \
-    _Static_assert(OFFSET_AFTER(struct type, last) == sizeof(struct type), \
-                   "struct " #type " has a new field; see dump_coverage.h");
+#define X(type, last)                                                     \
+    static_assert(OFFSET_AFTER(struct type, last) == sizeof(struct type), \
+                  "struct " #type " has a new field; see dump_coverage.h");
 DUMP_LAST_FIELDS(X)
 #undef X
 
