@@ -55,6 +55,12 @@ system_new() {
   mount -t devpts -o newinstance,ptmxmode=0666,mode=0620,gid=5 devpts "$scratch/$1/dev/pts"
   mount -t tmpfs -o mode=1777 shm "$scratch/$1/dev/shm"
   cp /etc/resolv.conf /etc/hosts "$scratch/$1/etc/"
+  # Debian's installer and images enable the security repository, but debootstrap does not.
+  local security suite
+  suite=$(sed -n 's/^VERSION_CODENAME=//p' "$scratch/$1/etc/os-release")
+  security=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian-Security' | sed -n 1p)
+  echo "deb ${security:-http://deb.debian.org/debian-security} $suite-security main" \
+    >"$scratch/$1/etc/apt/sources.list.d/security.list"
 }
 
 # packages_take NAME SUITE: gives the system the packages that earlier systems downloaded. They are copied, because apt locks
