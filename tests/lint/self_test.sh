@@ -20,7 +20,7 @@ mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,skips,unless-passed} tests/bench/bench.mk "$clean"
+cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,require-nodejs,skips,unless-passed} tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"

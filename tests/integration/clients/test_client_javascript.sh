@@ -5,6 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 # shellcheck source=tests/integration/clients/javascript/service/check.sh
 . "$root/tests/integration/clients/javascript/service/check.sh"
+"$root/tests/support/require-nodejs" || exit 1
 speed_up_runtimes
 
 # The programs below import the package from node_modules, as a program does.

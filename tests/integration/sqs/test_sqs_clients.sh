@@ -4,6 +4,7 @@
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # npm needs the network, so it installs the locked SDK before the test isolates itself. No code of the SDK runs here.
 sdk=$("$here/../../support/environment" locked "$here/javascript") || exit 1
+nodejs=$(command -v node) # common.sh puts /usr/bin first, which may have an older Node.js.
 # shellcheck source=tests/integration/sqs/common.sh
 . "$here/common.sh"
 
@@ -72,6 +73,6 @@ unless_hung php "$here/symfony_client.php" "$dsn" >printed
 expect_text printed passed
 passed 'Symfony Messenger, with standard and FIFO queues'
 
-NODE_PATH=$sdk/node_modules unless_hung node "$here/javascript/client.js" || fail 'the SDK for JavaScript'
+NODE_PATH=$sdk/node_modules unless_hung "$nodejs" "$here/javascript/client.js" || fail 'the SDK for JavaScript'
 passed 'the SDK for JavaScript'
 stop_node node

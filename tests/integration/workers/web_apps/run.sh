@@ -7,6 +7,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../shell/common.sh"
 # shellcheck source=tests/integration/shell/cluster.sh
 . "$root/tests/integration/shell/cluster.sh"
+"$root/tests/support/require-nodejs" || exit 1
 cd "$root/tests/integration/workers/web_apps" || exit 1
 
 cluster_make c 3
