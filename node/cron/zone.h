@@ -74,7 +74,7 @@ void zone_init_utc(struct zone *zone);
 enum kth_status zone_decode(struct slice file, struct zone *zone_out, struct error *err);
 
 /* Parses a POSIX TZ string such as "CET-1CEST,M3.5.0,M10.5.0/3". Returns false if it is invalid. */
-bool zone_rule_parse(struct slice text, struct zone_rule *rule_out);
+bool zone_rule_parse(struct slice bytes, struct zone_rule *rule_out);
 
 /* Returns true if @name is safe to use as a relative path. A valid name has 1 to ZONE_NAME_MAX
  * bytes from [A-Za-z0-9._+/-]. No path component may be empty or start with a dot. */

@@ -74,8 +74,8 @@ struct kth_id field_id(struct fields *fields, size_t key);
 struct slice field_item_text(struct fields *fields, size_t key, struct slice item);
 struct kth_id field_item_id(struct fields *fields, size_t key, struct slice item);
 /* Starts iterating over the array at @key. If the value is not an array, records an error with the
- * message @wanted. Returns false if there is any error. */
-bool field_items(struct fields *fields, size_t key, const char *wanted,
+ * message @expected. Returns false if there is any error. */
+bool field_items(struct fields *fields, size_t key, const char *expected,
                  struct json_cursor *items_out);
 /* Returns the index of the field's value in the NULL-terminated list @words, or @otherwise if the
  * field is missing. */

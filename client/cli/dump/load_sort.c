@@ -80,8 +80,8 @@ enum kth_status load_sort_deferred(struct load *load)
     load->deferred = (struct temporary_file){.stream = NULL};
     bool is_sorted =
         copy_sorted(&sorter, load->deferred_count, load->pass == LOAD_LAST, &load->deferred);
-    temporary_file_release(&sorter.file);
     free(sorter.line);
+    temporary_file_release(&sorter.file);
     buffer_release(&sorter.entries);
     if (is_sorted) return KTH_OK;
     cli_message("cannot sort the jobs that have dependencies; check the free memory, and the free "

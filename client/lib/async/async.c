@@ -101,11 +101,13 @@ static void step(struct kth_async *async)
         async->ending = true;
         begin_end(async);
     }
+    /* NOLINTBEGIN(clang-analyzer-core.StackAddressEscape): begin_end() has emptied the ring */
     if (async->ending && async->goodbye_over) {
         end(async);
     } else {
         rearm(async);
     }
+    /* NOLINTEND(clang-analyzer-core.StackAddressEscape) */
 }
 
 /* Replaces step() in a child of fork() that inherited a handle that the parent uses. The

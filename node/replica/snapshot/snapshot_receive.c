@@ -197,6 +197,7 @@ void snapshot_receive_chunk(struct replica *r, const struct peer *from,
         reject(r, KTH_ERR_TOO_LARGE);
         return;
     }
+    /* NOLINTNEXTLINE(clang-analyzer-optin.portability.UnixAPI): known < chunk->bytes.size */
     uint8_t *bytes = malloc(size);
     if (bytes == NULL) return; /* Treat the chunk as lost. */
     memcpy(bytes, chunk->bytes.data + known, size);
