@@ -31,7 +31,7 @@ export function indent(text) {
   try {
     JSON.parse(text);
     return value("");
-  } catch (error) {
+  } catch {
     return text; // The text is not JSON, or is nested too deeply.
   }
 }

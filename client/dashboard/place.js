@@ -19,7 +19,7 @@ export function place(hash = location.hash) {
   const decode = (part) => {
     try {
       return decodeURIComponent(part);
-    } catch (error) {
+    } catch {
       return part;
     }
   };

@@ -19,7 +19,7 @@ export function dropped_note({result_text: text}) {
   const [, cause] = /^\s*\{\s*"kathikon_dropped_result"\s*:\s*("(?:[^"\\]|\\.)*")\s*\}\s*$/.exec(text) ?? [];
   try {
     return cause ? `Not stored: ${JSON.parse(cause)}` : "";
-  } catch (error) {
+  } catch {
     return ""; // The text is not JSON.
   }
 }

@@ -85,7 +85,7 @@ async function recount(mine) {
     const left = await Promise.all(mine.counted.map((where) => count_jobs(mine.verb, where, mine.extra)));
     Object.assign(mine, {done: Math.max(mine.done, left.reduce((rest, {total}) => rest - total, mine.total))});
     return true;
-  } catch (error) {
+  } catch {
     return false;
   }
 }

@@ -11,7 +11,7 @@ for (const name of names) {
   for (const [, imported] of text.matchAll(/importModule\("(\.[^"]+)"\)/g)) names.add(imported);
   modules.push(`"${name}": ${text},`);
 }
-const start = `(${importer})((name) => modules[name], process.getBuiltinModule || require)("./watchdog/process.js");`;
+const start = `(${importer})((name) => modules[name], process.getBuiltinModule)("./watchdog/process.js");`;
 // Blank lines let git merge changes to different modules.
 const lines = ["const modules = {", ...modules.sort(), "};", start].map((text) => JSON.stringify(text)).join(",\n\n");
 process.stdout.write(`// Generated from process.js by \`make js-watchdog\`. Do not edit.\nexport const watchdogProgram = [\n${lines},\n].join("\\n");\n`);

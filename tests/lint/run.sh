@@ -65,7 +65,7 @@ one_by_one() {
 # Prints a hash of the installed tools, and of the variables that configure them.
 tools() {
   {
-    type -P "$cc" g++ clang-format clang-tidy-22 cppcheck codespell shellcheck mypy pyflakes3 elixir mix dialyzer go rubocop eslint node mandoc |
+    type -P "$cc" g++ clang-format clang-tidy-22 cppcheck codespell shellcheck mypy pyflakes3 elixir mix dialyzer go rubocop node mandoc |
       each stat -L -c '%n %s %Y'
     env | sed -nE '/^(CPATH|C_INCLUDE_PATH|RUBOCOP_OPTS|SHELLCHECK_OPTS)=/p' | sort
   } | sha256sum
@@ -300,24 +300,24 @@ golang() {
   return "$bad"
 }
 
-# NODE_PATH points to Debian's modules, which only Debian's own Node.js finds by default.
-javascript() {
-  local program options=(-f unix --no-eslintrc -c tests/lint/eslint.json)
-  export NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs
-  files -name '*.js' -o -name '*.[cm]js' | each eslint "${options[@]}" || return 1
-  # The JavaScript package stores its helper programs as strings.
-  for program in $(files -path './client/javascript/lib/*_program.js'); do
-    sed '/String\.raw.$/d; /^.;$/d' "$program" | eslint "${options[@]}" --env node --global globalThis,structuredClone --stdin || return 1
-  done
+# Runs ESLint on the files listed on stdin, and on the JavaScript package's helper programs, which are stored as strings. Debian's
+# ESLint cannot parse today's JavaScript, so the linters are pinned npm packages.
+run_eslint() {
+  local names modules program eslint
+  names=$(cat)
+  [ -n "$names" ] || return 0
+  modules=$(tests/support/environment locked tests/lint/javascript)/node_modules || return 1
+  eslint=(env "NODE_PATH=$modules" "$modules/.bin/eslint" --max-warnings 0 -c tests/lint/javascript/eslint.config.cjs)
+  each "${eslint[@]}" <<<"$names" || return 1
+  while read -r program; do
+    sed '/String\.raw.$/d; /^.;$/d' "$program" | "${eslint[@]}" --global process --stdin --stdin-filename "$program" || return 1
+  done < <(grep '^client/javascript/lib/.*_program\.js$' <<<"$names")
 }
-
-# Runs ESLint on the new TypeScript files. Debian has no TypeScript parser for ESLint, so this check uses pinned npm packages.
+javascript() {
+  files -name '*.js' -o -name '*.[cm]js' | run_eslint
+}
 typescript() {
-  local new modules
-  new=$(files -name '*.ts' -o -name '*.[cm]ts' -o -name '*.tsx' | new_only)
-  [ -n "$new" ] || return 0
-  modules=$(tests/support/environment locked tests/lint/typescript)/node_modules || return 1
-  NODE_PATH=$modules each "$modules/.bin/eslint" --max-warnings 0 -c tests/lint/typescript/eslint.config.cjs <<<"$new"
+  files -name '*.ts' -o -name '*.[cm]ts' -o -name '*.tsx' | new_only | run_eslint
 }
 
 # Type-checks the new JavaScript sources. tsc also checks the older files that they import, so those files' errors are dropped.
@@ -325,8 +325,8 @@ checkjs() {
   local new modules errors
   new=$(files \( -name '*.js' -o -name '*.[cm]js' \) ! -path '*/tests/*' ! -path '*/test/*' | new_only)
   [ -n "$new" ] || return 0
-  modules=$(tests/support/environment locked tests/lint/typescript)/node_modules || return 1
-  errors=$(each "$modules/.bin/tsc" --checkJs --strict --noEmit --skipLibCheck --target es2022 --module preserve \
+  modules=$(tests/support/environment locked tests/lint/javascript)/node_modules || return 1
+  errors=$(each "$modules/.bin/tsc" --checkJs --strict --noEmit --skipLibCheck --target esnext --module preserve \
     --typeRoots "$modules/@types" --types node <<<"$new" 2>&1) && return 0
   awk -F '(' 'NR == FNR { new[$0]; next }
     /^[^ ]/ { exempt = /js\([0-9]+,[0-9]+\): error / && !($1 in new) }

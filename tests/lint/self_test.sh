@@ -13,7 +13,7 @@ trap 'exit 130' INT TERM
 # shellcheck disable=SC2046 # The output is a list of names.
 unset $(git rev-parse --local-env-vars)
 # The caches start empty, except for the npm packages.
-modules=$(tests/support/environment locked tests/lint/typescript)/node_modules || exit 2
+modules=$(tests/support/environment locked tests/lint/javascript)/node_modules || exit 2
 export XDG_CACHE_HOME=$work/cache
 mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/kathikon/environments"
 

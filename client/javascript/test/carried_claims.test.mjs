@@ -1,5 +1,4 @@
 // Tests completions that carry the next claim. The test responds to each request itself, and the worker's clock stands still.
-/* global globalThis */
 import assert from "node:assert/strict";
 import process from "node:process";
 import {test} from "node:test";

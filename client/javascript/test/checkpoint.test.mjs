@@ -122,14 +122,15 @@ test("a stop leaves unsaved only the steps whose own work it could reach", async
   const {lease, job} = await attemptOf(t, () => [200, {jobs: [], cursor: null}]);
   const {signal} = job;
   signal.throwIfAborted();
-  const derived = AbortSignal.any && AbortSignal.any([AbortSignal.any([signal])]);
+  const derived = AbortSignal.any([AbortSignal.any([signal])]);
   const uses = {
     deaf: () => undefined,
     upstream: () => job.before(),
     property: () => job.signal,
     listener: () => setImmediate(null, {signal}),
     poll: () => signal.aborted,
-    ...(AbortSignal.any && {derived: () => AbortSignal.any([signal]), derivedEarlier: () => setImmediate(null, {signal: derived})}),
+    derived: () => AbortSignal.any([signal]),
+    derivedEarlier: () => setImmediate(null, {signal: derived}),
     nested: () => job.step("inner", () => signal.throwIfAborted()),
   };
   let begun = 0, go;

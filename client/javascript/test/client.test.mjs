@@ -437,7 +437,7 @@ test("a reason includes causes and group members, and is bounded", () => {
   inner.cause = outer;
   assert.deepEqual(heads(outer), ["Error: outer", "Caused by: Error: group", "Error 1 of 2: RangeError: inner", "Error 2 of 2: Error: { status: 503 }"]);
   const group = (...errors) => Object.assign(new Error(), {name: "AggregateError", errors});
-  const disposal = Object.assign(new Error("in disposal"), {name: "SuppressedError", error: new RangeError("$&\nmore")});
+  const disposal = new SuppressedError(new RangeError("$&\nmore"), undefined, "in disposal");
   assert.deepEqual([group(), group(group(disposal)), disposal].map((error) => heads(error)[0]),
     ["AggregateError: ", "AggregateError: RangeError: $&", "SuppressedError: in disposal: RangeError: $&"]);
   assert.deepEqual(heads(new Discard("gone", {cause: "404"})), ["gone", "Caused by: Error: 404"]);

@@ -1,5 +1,4 @@
 // Tests that concurrent enqueues share requests, and that each caller keeps its own outcome.
-/* global globalThis */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import {tmpdir} from "node:os";

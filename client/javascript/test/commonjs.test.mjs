@@ -14,7 +14,7 @@ test("the loader understands every module, and finds the same exports as Node.js
   }
 });
 
-test("require() shares its classes with import wherever it supports ES modules", () => {
+test("require() shares its classes with import", () => {
   const {Client} = createRequire(`${process.cwd()}/`)("kathikon");
-  assert.deepEqual([Client.name, Client === index.Client], ["Client", Boolean(process.features.require_module)]);
+  assert.equal(Client, index.Client);
 });

@@ -1,5 +1,4 @@
 // Tests how a worker's pool handles unexpected responses, without a cluster.
-/* global globalThis */
 import assert from "node:assert/strict";
 import {test} from "node:test";
 import {setImmediate} from "node:timers/promises";

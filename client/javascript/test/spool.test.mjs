@@ -1,5 +1,4 @@
 // Tests what a client writes to its spool when no node accepts its jobs.
-/* global globalThis */
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import {tmpdir} from "node:os";

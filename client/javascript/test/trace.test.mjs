@@ -4,7 +4,6 @@ import {test} from "node:test";
 import {clientOf, fakeNode} from "./fake_node.mjs";
 import {traced} from "../lib/handler/trace.js";
 
-/* global globalThis */
 // The providers that an OpenTelemetry SDK registers.
 globalThis[Symbol.for("opentelemetry.js.api.1")] = {
   context: {active: () => globalThis.activeTrace},

@@ -20,7 +20,7 @@ ROOT, BUILD, Failure = harness.ROOT, harness.BUILD, harness.Failure
 QUEUE = "bench"
 JOB = json.dumps({"worker": "noop", "queue": QUEUE, "args": {"t": 0, "pad": "x" * 84}}).encode() + b"\n"
 FILL_JOBS = 5000  # Jobs per request when the benchmark fills the queue.
-PACKAGES = {"conda": ["redis-server=8.8", "nodejs=24"], "npm": ["bullmq@6.9", "ioredis@6.2", "pg-boss@12.40", "graphile-worker@0.18"]}
+PACKAGES = {"conda": ["redis-server=8.8", "nodejs=26"], "npm": ["bullmq@6.9", "ioredis@6.2", "pg-boss@12.45", "graphile-worker@0.18"]}
 
 
 @functools.cache

@@ -58,7 +58,7 @@ bundled() {
   for options in '--format=esm --minify --out-extension:.js=.mjs' '--format=cjs --minify --keep-names --out-extension:.js=.cjs'; do
     rm -rf "$scratch/dist"
     # shellcheck disable=SC2086 # The options are separate words.
-    esbuild service/{main,invoice}.ts --bundle --platform=node --target=node18 --log-level=error --outdir="$scratch/dist" $options &&
+    esbuild service/{main,invoice}.ts --bundle --platform=node --target=node26 --log-level=error --outdir="$scratch/dist" $options &&
       check_service "$scratch"/dist/invoice.* node "$scratch"/dist/main.* || return 1
   done
 }

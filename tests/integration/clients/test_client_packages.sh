@@ -5,7 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 # shellcheck source=tests/integration/packaging/contents.sh
 . "$root/tests/integration/packaging/contents.sh"
-typescript=$("$root/tests/support/environment" locked "$root/tests/lint/typescript") || fail 'cannot install TypeScript 5'
+typescript=$("$root/tests/support/environment" locked "$root/tests/lint/javascript") || fail 'cannot install TypeScript'
 find_npm_12
 export HOME=$scratch/home npm_config_cache=$scratch/npm npm_config_audit=false npm_config_fund=false npm_config_update_notifier=false
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0='*'

@@ -141,8 +141,7 @@ expect_text "$scratch/out" 'fenced off'
 expect_text "$scratch/out" 'node 1 is fenced off'
 # What its page makes of it: nobody is to start the other old nodes again.
 curl -s -H "Authorization: Bearer $(<"$scratch/r/1/pass")" "http://$http/v1/cluster?stale=true" >"$scratch/cluster"
-cp -r client/dashboard "$scratch/page"
-echo '{"type": "module"}' >"$scratch/page/package.json" # which Node.js 18 has to be told
+cp -r client/dashboard "$scratch/page" # The repository's package.json would cause a warning about the module type.
 node --input-type=module -e 'const {rules} = await import(process.argv[1]);
   console.log(rules.KathikonNoLeader.find({cluster: JSON.parse(process.argv[2])}).words)' \
   "$scratch/page/problems.js" "$(cat "$scratch/cluster")" >"$scratch/words" 2>&1

@@ -28,12 +28,8 @@ expect_publishable() {
   quietly npm publish --dry-run --offline --tag next "$1"
 }
 
-# find_npm_12: sets npm_12 to the directories of npm 12 and of a Node.js that it supports, for the front of the PATH.
+# find_npm_12: sets npm_12 to the directory of npm 12, for the front of the PATH.
 find_npm_12() {
-  local node npm
-  # shellcheck disable=SC2154 # common.sh sets $root.
-  node=$("$root/tests/support/environment" conda nodejs=26) || fail 'cannot install Node.js'
-  npm=$(PATH=$node/bin:$PATH "$root/tests/support/environment" npm npm@12) || fail 'cannot install npm 12'
-  # shellcheck disable=SC2034 # The tests read npm_12.
-  npm_12=$npm/node_modules/.bin:$node/bin
+  # shellcheck disable=SC2034,SC2154 # The tests read npm_12, and common.sh sets $root.
+  npm_12=$("$root/tests/support/environment" npm npm@12)/node_modules/.bin || fail 'cannot install npm 12'
 }

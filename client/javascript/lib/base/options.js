@@ -24,7 +24,7 @@ function distance(from, to) {
 function describeUnknown(name, known, kind) {
   const given = name.slice(0, 64).toLowerCase();
   const distanceTo = (one) => Math.min(distance(given, one.toLowerCase()), distance(`${given}ms`, one.toLowerCase()));
-  const [nearest] = [...known].sort((one, other) => distanceTo(one) - distanceTo(other));
+  const [nearest] = known.toSorted((one, other) => distanceTo(one) - distanceTo(other));
   const isNear = nearest !== undefined && distanceTo(nearest) <= Math.max(2, given.length / 3);
   const advice = foreignNames.get(`${kind} ${name}`) || (isNear && `did you mean "${nearest}"?`);
   return `unknown option "${name}"${advice ? `; ${advice}` : "."} Valid ${kind} options: ${known.join(", ")}`;

@@ -16,7 +16,7 @@ export function cut(text, bytes) {
 
 // Returns a line such as `TypeError: text`.
 function headOf(error) {
-  if (error && error.name) return `${error.name}: ${error.message || error.code || ""}`;
+  if (error?.name) return `${error.name}: ${error.message || error.code || ""}`;
   return `Error: ${typeof error === "object" ? inspect(error, {depth: 1, breakLength: Infinity}) : String(error)}`;
 }
 
@@ -32,7 +32,7 @@ function headWithMember(error) {
   return headOf(error).replace(/(: )?$/m, () => `: ${cut(headOf(member), innerBytes).split("\n")[0]}`);
 }
 
-const framesOf = (error) => String((error && error.stack) || "").split("\n").filter((line) => /^\s+at /.test(line) && !ownFrame.test(line));
+const framesOf = (error) => String(error?.stack || "").split("\n").filter((line) => /^\s+at /.test(line) && !ownFrame.test(line));
 
 // Yields a label and an error for each cause and each member of a group, depth first. Each error appears once.
 function* innerErrors(error, seen) {

@@ -3,7 +3,7 @@
 export function safely(callback, onError) {
   try {
     const value = callback();
-    if (value && typeof value.then === "function") value.then(undefined, onError);
+    if (typeof value?.then === "function") value.then(undefined, onError);
     return value;
   } catch (error) {
     return onError(error);

@@ -11,10 +11,8 @@ export function unlessAborted(/** @type {Promise<any>} */ promise, /** @type {Ab
 
 // Resolves after `ms`, or earlier with the value of the promise `sooner`. Rejects when the signal is aborted.
 export function sleep(/** @type {number} */ ms, /** @type {AbortSignal=} */ signal, /** @type {Promise<unknown>=} */ sooner) {
-  /** @type {NodeJS.Timeout} */ let timer;
-  const slept = new Promise((resolve) => {
-    timer = setTimeout(resolve, ms);
-    sooner?.then(resolve);
-  });
+  const {promise: slept, resolve} = Promise.withResolvers();
+  const timer = setTimeout(resolve, ms);
+  sooner?.then(resolve);
   return unlessAborted(slept, signal).finally(() => clearTimeout(timer));
 }

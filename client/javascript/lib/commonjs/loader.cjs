@@ -1,5 +1,5 @@
-// Loads this package's ES modules where the runtime cannot: in Jest, in require() before Node.js 20.19, and in the
-// watchdog's bundle. It supports only the package's own forms of `import` and `export`, and no import cycles.
+// Loads this package's ES modules where the runtime cannot: in Jest, and in the watchdog's bundle. It supports only
+// the package's own forms of `import` and `export`, and no import cycles.
 "use strict";
 const {readFileSync} = require("node:fs");
 const {createRequire} = require("node:module");

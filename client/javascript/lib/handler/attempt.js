@@ -91,7 +91,8 @@ export class Lease {
       const own = Object.getOwnPropertyDescriptor(signal, name);
       const holder = Object.create(Object.getPrototypeOf(signal), own && {[name]: own});
       const get = () => this.see(Reflect.get(holder, name, signal));
-      Reflect.defineProperty(signal, name, {configurable: true, get, set: (value) => Reflect.set(holder, name, value)});
+      const set = (value) => Reflect.set(holder, name, value);
+      Reflect.defineProperty(signal, name, {configurable: true, get, set});
     }
     return signal;
   }
@@ -123,7 +124,7 @@ export class Lease {
       this.pool.log(`kathikon: job ${this.id} (${this.claimed.worker}): step "${name}" did not run, because ${why}`, "warning");
       throw this.see(this.stopped);
     };
-    this.saved = this.saved || new Checkpoint(clusterStore(this.pool.client.transport, this), admit, this._warn.bind(this));
+    this.saved ||= new Checkpoint(clusterStore(this.pool.client.transport, this), admit, this._warn.bind(this));
     return this.saved;
   }
 
@@ -152,7 +153,7 @@ export class Lease {
 
   // Whether the handler was asked to stop for a shutdown, or for an outage that the lease may have outlasted.
   get isInterrupted() {
-    const why = this.stopped && this.stopped.message;
+    const why = this.stopped?.message;
     return why === "shutdown" || (why === "lost" && this.isPresumedLost);
   }
 
@@ -187,7 +188,7 @@ export class Lease {
       group: claimed.group,
       schedule: claimed.schedule,
       occurrence: claimed.schedule && new Date(claimed.occurrence_ms),
-      args: args === undefined || args === null || args === "" ? {} : args,
+      args: (args ?? "") === "" ? {} : args,
       meta: payload(claimed, "meta"),
       before: (options) => paged((cursor) => this.fetchBefore(cursor), options),
       progress: async (percent, note = "") => this._progress(percent, note),

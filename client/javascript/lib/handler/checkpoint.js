@@ -1,5 +1,4 @@
 // A running job's checkpoint, and the steps that are stored in it as a JSON object from names to results.
-/* global globalThis */
 import {Buffer} from "node:buffer";
 import {textOf, toJson} from "../base/json.js";
 import {checkNames} from "../base/options.js";
@@ -179,7 +178,7 @@ export class Checkpoint {
   }
 
   async _read() {
-    this.fields = this.fields || (await this.store.read());
+    this.fields ||= await this.store.read();
     return payload(roundTrip(this.fields), "checkpoint");
   }
 

@@ -2,7 +2,6 @@
 //
 // All 1.x copies of @opentelemetry/api share their providers through a global symbol. Reading that symbol instead of
 // importing the package works with every bundler, whether or not the package is installed.
-/* global globalThis */
 import {safely} from "../base/safely.js";
 
 const stateBytes = 512; // the tracestate size that W3C Trace Context asks every system to propagate

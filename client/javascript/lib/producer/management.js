@@ -14,7 +14,7 @@ export function ignoreNotFound(error) {
 export class Management {
   async declare(declaration, options = {}) {
     const all = {...declaration, ...options};
-    if (declaration && declaration.dryRun) all.dryRun = declaration.dryRun;
+    if (declaration?.dryRun) all.dryRun = declaration.dryRun;
     return (await this.request("POST", "/v1/declare", declarationBody(this, all), undefined, {signal: all.signal})).changes || [];
   }
 

@@ -20,7 +20,7 @@ const carrierBytesMax = 1 << 14; // a larger request would delay a claim, so it 
  */
 
 const isRetryable = (row) => row.status === 503 || row.status === 504;
-const isWanted = ({signal}) => !signal || !signal.aborted;
+const isWanted = ({signal}) => !signal?.aborted;
 const isSmall = (calls) => calls.reduce((sum, {text}) => sum + Buffer.byteLength(text), 0) < carrierBytesMax;
 
 // Returns a signal that aborts once the signals of all calls have aborted, and a function that removes its listeners.
@@ -54,7 +54,7 @@ export class Coalescer {
   _schedule() {
     if (this.isScheduled || this.waiting.length === 0) return;
     if (this.flights >= flightsMax) {
-      this.timer = this.timer || setTimeout(() => this._dispatch(Infinity), Math.min(this.flights, holdMsMax));
+      this.timer ||= setTimeout(() => this._dispatch(Infinity), Math.min(this.flights, holdMsMax));
       return;
     }
     this.isScheduled = true;

@@ -78,7 +78,7 @@ export class Endpoint {
       const needsCheck = request.headers.Authorization && !this.node.tls && this.plainHttp !== true;
       const failure = needsCheck && (await this._checkPlainHttp(times, signal));
       const reply = failure || (await this._exchange(request, times, signal));
-      if (signal && signal.aborted) throw signal.reason;
+      if (signal?.aborted) throw signal.reason;
       if (reply.refused && this.node.clientPort) return (await this._checkClientPort(signal)) || reply;
       if (!reply.stale || (needsCheck && !failure)) return reply; // the check's connection cannot be stale
       if (!failure && request.method !== "GET") return {...reply, resend: true};
@@ -130,7 +130,7 @@ export class Endpoint {
   // `watch(leave)` starts to watch the node for silence, and returns a function that stops watching.
   // With `isBackground`, waiting for the response does not keep the process alive.
   _exchange(request, {ms, uploadMs, watch, isBackground}, signal) {
-    if (signal && signal.aborted) return {error: signal.reason};
+    if (signal?.aborted) return {error: signal.reason};
     const text = encodeRequest(this.node, request);
     const connection = this.idle.pop() || this._connect();
     const {isReused} = connection;
@@ -149,7 +149,7 @@ export class Endpoint {
       };
       const stop = () => connection.close(new Error("ended"));
       if (signal) signal.addEventListener("abort", stop);
-      const unwatch = watch && watch(leave);
+      const unwatch = watch?.(leave);
       connection.send(request.method, text, {
         onSending: () => {
           flags.sent = true;
@@ -159,7 +159,7 @@ export class Endpoint {
         onDone: (error, response) => {
           isOver = true;
           clearTimeout(timer);
-          if (unwatch) unwatch();
+          unwatch?.();
           if (signal) signal.removeEventListener("abort", stop);
           if (connection.isOpen && this.idle.push(connection) > idleMax) this.idle[0].close();
           resolve(error ? this._failureOf(error, isReused, flags) : this._replyOf(request, response, connection));

@@ -22,7 +22,7 @@ export function seed(host, addresses) {
 }
 
 // Returns the addresses from the name's last successful lookup, if there was one.
-export const lastKnown = (host) => (names.get(host) || {}).known;
+export const lastKnown = (host) => names.get(host)?.known;
 
 // Returns whether the host is a name that has several addresses, or that has not been resolved yet. One IPv4 and one
 // IPv6 address count as one, because they usually belong to the same machine.
@@ -54,7 +54,7 @@ export function lookup(host, {all, hints}, callback, {signal, failedAddress, kno
   const name = entryOf(host);
   const canFallBack = knowsCluster && name.known !== null;
   const isPending = name.waiting !== null;
-  const waiting = (name.waiting = name.waiting || new Set());
+  const waiting = (name.waiting ||= new Set());
   const forget = () => {
     clearTimeout(timer);
     waiting.delete(answer);

@@ -17,7 +17,7 @@ function isSame(one, other) {
 export const sharesCluster = ({transport: one}, {transport: other}) =>
   overlap(one.settings.nodes, other.settings.nodes) || (Boolean(one.cluster) && one.cluster === other.cluster);
 
-const credentialsOf = ({transport: {settings: {secret, tls}}}) => JSON.stringify([secret.token, secret.file, tls && tls.files.cert]);
+const credentialsOf = ({transport: {settings: {secret, tls}}}) => JSON.stringify([secret.token, secret.file, tls?.files.cert]);
 
 // Returns whether one client can claim the other's jobs. Other credentials can have other permissions.
 export const isEquivalent = (one, other) => sharesCluster(one, other) && credentialsOf(one) === credentialsOf(other);

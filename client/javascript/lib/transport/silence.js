@@ -11,22 +11,21 @@ const checkMs = 2000; // timeout of one check
 // Checks the endpoints in order, with overlapping checks. Resolves to the first one that responds, or to null.
 function firstToRespond(endpoints, headers) {
   const over = new AbortController();
-  let timer;
-  return new Promise((resolve) => {
-    let [started, failed] = [0, 0];
-    const checkNext = async () => {
-      clearTimeout(timer);
-      if (started === endpoints.length) return;
-      const endpoint = endpoints[started++];
-      timer = setTimeout(checkNext, staggerMs);
-      const {status} = await endpoint.send({method: "GET", target: "/healthz", headers}, {ms: checkMs}, over.signal).catch(() => ({}));
-      if (over.signal.aborted) return;
-      if (status === 200) resolve(endpoint);
-      else if (++failed === endpoints.length) resolve(null);
-      else checkNext();
-    };
-    checkNext();
-  }).finally(() => {
+  const {promise: found, resolve} = Promise.withResolvers();
+  let timer, started = 0, failed = 0;
+  const checkNext = async () => {
+    clearTimeout(timer);
+    if (started === endpoints.length) return;
+    const endpoint = endpoints[started++];
+    timer = setTimeout(checkNext, staggerMs);
+    const {status} = await endpoint.send({method: "GET", target: "/healthz", headers}, {ms: checkMs}, over.signal).catch(() => ({}));
+    if (over.signal.aborted) return;
+    if (status === 200) resolve(endpoint);
+    else if (++failed === endpoints.length) resolve(null);
+    else checkNext();
+  };
+  checkNext();
+  return found.finally(() => {
     clearTimeout(timer);
     over.abort();
   });

@@ -11,7 +11,7 @@ export class Connection {
   // `failedAddress` and `knowsCluster` select the host's addresses, as lookup() describes.
   constructor({host, port, tls: isSecure}, certificates, {onData, onClose, failedAddress, knowsCluster}) {
     Object.assign(this, {onData, onClose, isOpen: true, isConnected: false, isReused: false, exchange: null, closed: new AbortController()});
-    // Without autoSelectFamily, Node.js 18 tries only the first address of a host name.
+    // Try every address of a host name, even if the program has changed that default.
     const options = {host, port, autoSelectFamily: true, lookup: (...given) => lookup(...given, {signal: this.closed.signal, failedAddress, knowsCluster})};
     const servername = net.isIP(host) ? undefined : host;
     this.socket = isSecure ? tls.connect({...options, servername, ...certificates.connectOptions()}) : net.connect(options);
@@ -65,7 +65,7 @@ export class Connection {
   }
 
   _ended() {
-    if (this.exchange && this.exchange.parser.endsAtClose()) this._finish(false);
+    if (this.exchange?.parser.endsAtClose()) this._finish(false);
     else this.close();
   }
 

@@ -90,7 +90,7 @@ export class Supervisor {
       ended(error.message);
     });
     one.unref();
-    if (one.channel && one.channel.unref) one.channel.unref();
+    one.channel?.unref?.();
   }
 
   // Brings a new watchdog up to date.

@@ -106,9 +106,8 @@ export class Claimer {
   takeClaim() {
     if (!this.isPrompt || !this._canClaim()) return null;
     const [claim, sent] = [this._begin(), now()];
-    /** @type {(response?: {jobs: any[], bytes: number}) => void} */ let settle = () => undefined;
-    const carried = new Promise((resolve) => (settle = resolve));
-    const abort = () => settle(); // the completions continue, and the claim is repeated on its own route
+    const {promise: carried, resolve: settle} = Promise.withResolvers();
+    const abort = () => settle(undefined); // the completions continue, and the claim is repeated on its own route
     const overdue = setTimeout(abort, overdueMs);
     Object.assign(claim, {request: {abort}, wasCarried: true});
     carried.then(async (response) => {
@@ -131,7 +130,7 @@ export class Claimer {
   }
 
   /** Sends a claim until it has a response. A retry reuses the number, count and slots, so jobs from a lost response are redelivered. */
-  _pursue(/** @type {Claim} */ claim, /** @type {Response=} */ carried) {
+  _pursue(/** @type {Claim} */ claim, /** @type {Response=} */ carried = undefined) {
     this.pool.repeat(async () => this._receive(claim, carried || (await this._request(claim))), () => this.claims.open.includes(claim));
   }
 

@@ -1,11 +1,12 @@
 // The program that runs handler modules in a thread or a child process; executors.js starts it. It is a string,
 // because bundlers rewrite functions, so it cannot contain template literals. It runs both as a script and as an ES module.
 export const executorProgram = String.raw`
-Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) => import("node:" + name))).then((builtins) => {
+(() => {
+  const builtins = ["async_hooks", "fs", "module", "url", "worker_threads"].map((name) => process.getBuiltinModule("node:" + name));
   const [{AsyncLocalStorage}, fs, {createRequire}, {pathToFileURL}, {parentPort}] = builtins;
   const port = parentPort || process;
   const sharedKey = Symbol.for("kathikon.shared.1"); // see shared.js
-  const shared = globalThis[sharedKey] || (globalThis[sharedKey] = {attempts: new AsyncLocalStorage(), workers: new Set(), testAddresses: []});
+  const shared = (globalThis[sharedKey] ??= {attempts: new AsyncLocalStorage(), workers: new Set(), testAddresses: []});
   const requests = new Map(); // by request number: pending requests to the worker
   let requestCount = 0;
   let prepared;
@@ -91,8 +92,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     }
   }
 
-  // If the program runs under tsx, registers tsx in this thread. On older versions of Node.js, tsx registers itself
-  // only in the main thread.
+  // If the program runs under tsx, registers tsx in this thread, which does not inherit it.
   async function registerTsx(module) {
     const options = [...process.execArgv, ...(process.env.NODE_OPTIONS || "").split(" ")].map((one) => one.replace(/^--import=/, ""));
     const loader = options.find((one) => /^(tsx(\/esm)?|file:.*\/tsx\/dist\/loader\.mjs)$/.test(one));
@@ -115,11 +115,10 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
     const given = {...job, args, signal, progress, before, ...checkpointOf(attempt), get stopping() { return Atomics.load(stopping, 0) !== 0; }};
     let value, failure;
     try {
-      if (parentPort && !prepared) prepared = registerTsx(module).catch(() => undefined); // JavaScript loads without tsx
-      await prepared;
+      if (parentPort) await (prepared ??= registerTsx(module).catch(() => undefined)); // JavaScript loads without tsx
       const exported = (await import(module)).default;
       // A module that was compiled to CommonJS has its default export one level down.
-      const handler = typeof exported === "function" ? exported : exported && exported.default;
+      const handler = typeof exported === "function" ? exported : exported?.default;
       if (typeof handler !== "function") throw new TypeError("the default export of " + module + " is not a function");
       if (isLimited) notify({started: true});
       value = await shared.attempts.run(attempt, handler, args, given);
@@ -156,7 +155,7 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
   process.on("uncaughtException", (error, origin) => {
     const attempt = shared.attempts.getStore();
     if (process.listenerCount("uncaughtException") === 1) {
-      notify(attempt && attempt.ended ? {late: describe(error), id: attempt.id} : {error: describe(error), fatal: true});
+      notify(attempt?.ended ? {late: describe(error), id: attempt.id} : {error: describe(error), fatal: true});
     } else if (attempt && !attempt.ended && origin !== "unhandledRejection") notify({uncaught: describe(error)}); // the module has its own listener
   });
 
@@ -164,5 +163,5 @@ Promise.all(["async_hooks", "fs", "module", "url", "worker_threads"].map((name) 
   delete process.env.KTH_JS_SECOND;
   // The thread's /proc path distinguishes its child processes from those of other threads.
   if (parentPort && fs.existsSync("/proc/thread-self")) notify({task: fs.readlinkSync("/proc/thread-self")});
-});
+})();
 `;

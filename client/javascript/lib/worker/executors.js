@@ -33,17 +33,18 @@ class Executor {
   constructor(module, asProcess, {tell, onLateError}) {
     Object.assign(this, {module, asProcess, tell, alive: true, task: null, jobs: 0});
     if (asProcess) {
-      this.runner = spawn(process.execPath, [...handlerOptions(process.execArgv), "-e", executorProgram], {
+      const evaluate = process.versions.deno ? "eval" : "-e"; // under -e, Deno 2.9 cannot import a module
+      this.runner = spawn(process.execPath, [...handlerOptions(process.execArgv), evaluate, executorProgram], {
         detached: true, stdio: ["ignore", "inherit", "inherit", "ipc"], serialization: "advanced", env: {...process.env, ...helperVariables},
       });
-      if (this.runner.channel && this.runner.channel.unref) this.runner.channel.unref();
+      this.runner.channel?.unref?.();
       if (this.runner.pid) tell({group: this.runner.pid});
     } else {
       this.runner = new Thread(executorProgram, {eval: true, name: "kathikon handler"});
     }
     this.runner.on("error", () => this.end()).on("exit", () => this.end()); // run() reports both
     this.runner.on("message", (message) => {
-      const fields = (message && message.kathikon) || {};
+      const fields = message?.kathikon || {};
       if (fields.task) this.task = fields.task;
       if (fields.late) onLateError(fields.id, errorOf(fields.late));
       if (fields.fatal) this.end();

@@ -17,7 +17,7 @@ export class HealthFile {
       fs.writeFileSync(trial, "");
       fs.rmSync(trial);
     } catch (error) {
-      throw new Error(`cannot use the health file ${path} (${error.code || error.message}); choose a file in a writable directory`);
+      throw new Error(`cannot use the health file ${path} (${error.code || error.message}); choose a file in a writable directory`, {cause: error});
     }
   }
 

@@ -53,6 +53,7 @@ export class Pool {
     /** @type {((value?: unknown) => void)[]} */ this.waiters = []; // callbacks waiting for a state change
     /** @type {string?} */ this.session = null;
     /** @type {number?} */ this.declared = null; // the number of tasks that the cluster has stored for the session
+    /** @type {Promise<void>?} */ this.declaring = null; // the loop that declares new tasks
     this.wasRenewed = false; // a heartbeat has succeeded since the last check for new tasks
     this.opening = new AbortController(); // an unreachable cluster must not keep the process alive after the pool has ended
     this.rejectedAt = -Infinity; // since when the cluster has rejected all claims, or 0; a rejection at startup is fatal
@@ -77,7 +78,10 @@ export class Pool {
   // Resolves once the condition holds or `ms` have passed.
   async until(/** @type {() => unknown} */ condition, ms = Infinity) {
     let late = false;
-    const expire = () => (late = true) && this.wake();
+    const expire = () => {
+      late = true;
+      this.wake();
+    };
     const timer = ms === Infinity ? undefined : setTimeout(expire, Math.min(ms, timerMsMax));
     while (!condition() && !late) await new Promise((resolve) => this.waiters.push(resolve));
     clearTimeout(timer);
@@ -128,7 +132,7 @@ export class Pool {
 
   // After startup, a rejection may be temporary, as during token rotation.
   _handleRejection(/** @type {Error} */ error) {
-    this.rejectedAt = this.rejectedAt || now();
+    this.rejectedAt ||= now();
     if (!this.options.survivesRejection && now() > this.rejectedAt + rejectedMs) this.rejection = error;
     else this.warn(`${this.address}: the cluster rejected this worker`, error, rejectedMs, "error");
     this.wake();
@@ -141,14 +145,14 @@ export class Pool {
     await this._declare(id);
     this.tell({session: (this.session = id), everyMs: this.everyMs});
     if (!this.over) this.options.opened(this);
-    this.declaring = this.declaring || this._keepDeclared();
+    this.declaring ||= this._keepDeclared();
   }
 
   // Opens or renews the session, and declares the tasks, so that its claims skip the jobs of other tasks.
   async _declare(/** @type {string} */ id) {
     const tasks = [...this.options.tasks.keys()];
     const who = {name: cut(this.options.name, 64), host: cut(hostname(), 64), pid: process.pid, ttl_ms: this.options.ttlMs, tasks};
-    shared.processId = shared.processId || randomBytes(8).toString("hex").replace(/^0{16}$/, "1".repeat(16));
+    shared.processId ||= randomBytes(8).toString("hex").replace(/^0{16}$/, "1".repeat(16));
     const opened = await this.client.transport.call("PUT", `/v1/sessions/${id}`, who, {headers: {"Kathikon-Process": shared.processId}, signal: this.opening.signal});
     if (!this.session || id === this.session) this.declared = opened.tasks === undefined ? null : tasks.length;
   }

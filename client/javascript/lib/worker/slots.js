@@ -57,7 +57,7 @@ export async function callHandler(worker, {handler, asProcess, discardOn}, args,
   };
   const inTransaction = async () => {
     await lease.transact((/** @type {Function} */ next) => worker.transaction(job, next), does)
-      .catch((/** @type {unknown} */ error) => (end.error = end.error || asError(error)));
+      .catch((/** @type {unknown} */ error) => (end.error ||= asError(error)));
     if (end.error) throw end.error;
   };
   const within = worker.transaction ? inTransaction : does;
@@ -66,7 +66,7 @@ export async function callHandler(worker, {handler, asProcess, discardOn}, args,
     let hidden;
     const next = isModule ? () => within().catch((error) => void (hidden = error)) : within;
     await (worker.around ? callHook((inner) => worker.around(job, inner), next) : next());
-    end.error = end.error || hidden;
+    end.error ||= hidden;
     if (!end.error && !end.outcome) end.outcome = ["fail", {reason: "around() or transaction() did not call next() before it returned"}];
   } catch (error) {
     end.error = asError(error);
@@ -118,7 +118,7 @@ export class Slots {
       end = {outcome: ["fail", {reason: reasonOf(error)}], error};
     }
     Object.assign(end, held.judge(end));
-    end.outcome = end.outcome || afterLoss(held);
+    end.outcome ||= afterLoss(held);
     const completes = end.outcome?.[0] === "complete"; // "completed" is emitted only after the result is stored
     this._vacate(held);
     if (task && !completes) this.ended(job, end);

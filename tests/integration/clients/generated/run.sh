@@ -6,8 +6,9 @@
 export PATH=$scratch/node_modules/.bin:$PATH
 
 cd "$scratch" && cp "$root"/tests/integration/clients/generated/*.{ts,cs} . && echo '{"private": true}' >package.json || exit 1
-quietly npm install --ignore-scripts --no-audit --no-fund openapi-typescript@7.13 openapi-fetch@0.17 @hey-api/openapi-ts@0.95 \
-  swagger-typescript-api@13.14 typescript@5.9 @types/node@20 nswag@14.7
+# openapi-typescript does not accept a later TypeScript.
+quietly npm install --ignore-scripts --no-audit --no-fund openapi-typescript@7.13 openapi-fetch@0.17 @hey-api/openapi-ts@0.99 \
+  swagger-typescript-api@13.15 typescript@5.9 @types/node@26 nswag@14.8
 
 start_node node
 export KTH_URL=http://${node_http[node]} KTH_TOKEN

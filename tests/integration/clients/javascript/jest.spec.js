@@ -1,5 +1,5 @@
 // An application's tests, which Jest runs in its default configuration.
-/* eslint-env node, jest */
+/* global expect, jest, process, require, test */
 const {Client, Invalid} = require("kathikon");
 const {node, recorded} = require("kathikon/testing");
 const {Worker} = require("kathikon/worker");

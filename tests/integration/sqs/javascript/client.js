@@ -1,5 +1,5 @@
 // Tests the JSON protocol with the AWS SDK for JavaScript, which verifies the checksum of each body.
-/* eslint-env node */
+/* global process, require */
 "use strict";
 const assert = require("node:assert/strict");
 const {SQS, QueueDoesNotExist, QueueNameExists} = require("@aws-sdk/client-sqs");

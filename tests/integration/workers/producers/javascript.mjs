@@ -1,5 +1,4 @@
 // The conformance producer for the JavaScript package.
-/* global globalThis */
 import {AsyncLocalStorage} from "node:async_hooks";
 import dns from "node:dns";
 import process from "node:process";
