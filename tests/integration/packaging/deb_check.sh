@@ -19,6 +19,7 @@ shift
 cd "$root" || exit 1
 chmod 755 "$scratch" # the systems are below it
 libdir=/usr/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH)
+cmake=$(tests/support/environment conda cmake=4.4) || fail "cannot install CMake 4.4, which is newer than Debian's"
 
 # as USER SUITE COMMAND...: with the PATH that Debian gives to people.
 as() {
@@ -98,7 +99,9 @@ for suite in "$@"; do
   check_node "$suite"
   passed "$suite: the node runs as its user, and does a job; anybody finds programs and pages"
 
-  install_packages "$suite" g++ make cmake pkg-config
+  install_packages "$suite" g++ make pkg-config
+  cp -a "$cmake" "$scratch/$suite/cmake"
+  ln -s /cmake/bin/cmake "$scratch/$suite/usr/bin"
   mkdir -p "$scratch/$suite/source/client"
   cp -r deploy "$scratch/$suite/source/"
   cp -r client/examples "$scratch/$suite/source/client/"
