@@ -22,7 +22,7 @@ SUMMARY = "The server and the CLI of Kathikon, a replicated job queue"
 # The licenses of Kathikon and of the libraries in its programs. NOTICE has the details.
 LICENSES = (
     "Apache-2.0 AND LGPL-2.1-or-later AND LGPL-3.0-or-later AND LGPL-3.0-only WITH LGPL-3.0-linking-exception"
-    " AND MIT AND ISC AND BSD-2-Clause AND BSD-3-Clause AND PostgreSQL AND Zlib AND curl"
+    " AND GPL-3.0-or-later WITH GCC-exception-3.1 AND MIT AND ISC AND BSD-2-Clause AND BSD-3-Clause AND PostgreSQL AND Zlib AND curl"
 )
 README = f"""\
 # kathikon-server
