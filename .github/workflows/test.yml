@@ -25,7 +25,7 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends make git ca-certificates
       # The checkout directory belongs to the runner's account, but the steps run as root.
       - run: git config --system --add safe.directory "$PWD"
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
