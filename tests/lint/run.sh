@@ -135,6 +135,8 @@ packages() {
 # Every header must compile alone and tolerate double inclusion. Public headers must also compile as C++.
 headers_one() {
   local warn='-Wall -Wextra -Wpedantic -Werror' bad=0
+  # C23 allows a struct to be defined twice, so the compiler does not always notice a missing guard.
+  grep -qE '^#(ifndef [A-Z0-9_]+_H|pragma once)$' "$1" || { echo "$1: the include guard is missing"; bad=1; }
   case $1 in
   tests/*) set -- "$1" -include stdarg.h -include stddef.h -include setjmp.h -include stdint.h ;; # cmocka.h needs these.
   esac

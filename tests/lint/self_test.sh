@@ -179,7 +179,7 @@ fault packages 'an Elixir call to a later layer' \
   "put elixir/lib/kathikon/worker/b.ex 'defmodule Kathikon.Pool do\nend'; put elixir/lib/kathikon/transport/a.ex 'alias Kathikon.{A, Pool}\nPool.run()'" \
   'a.ex:2: transport may not use client/elixir/lib/kathikon/worker/b.ex'
 fault headers 'a header that needs another' "add rpc/wire/a.h 'uint8_t wire_version(void);'" 'uint8_t'
-fault headers 'a header without a guard' "add rpc/wire/a.h 'struct frame { int length; };'" 'redefinition'
+fault headers 'a header without a guard' "add rpc/wire/a.h 'struct frame { int length; };'" 'include guard is missing'
 fault headers 'a public header that is not valid C++' \
   "sed -i 's/int a, int b/int new, int class/' client/include/kathikon/sum.h" 'client/include/kathikon/sum.h'
 fault banned 'an unbounded copy' "add node/main.c 'void f(char *a) { strcpy(a, a); }'" "'strcpy' is not used here"
