@@ -9,6 +9,17 @@ from pathlib import Path
 from languages.tables import TITLES
 
 RELEASE = re.findall(r'NODE_VERSION "([\d.]+)', (Path(__file__).resolve().parents[2] / "node/version.h").read_text())[0]
+PEERS = {"BullMQ": "JavaScript", "Sidekiq": "Ruby"}
+# The README's rows: a label, the key of a language table, and a workload in that table.
+HEADLINE: list[tuple[str, int | str, str]] = [
+    ("**Three imitated zones:** worker", "imitated", "worker"),
+    ("One caller enqueueing", "imitated", "enqueue, 1 caller"),
+    ("**One machine:** worker", 3, "worker"),
+    ("One caller enqueueing", 3, "enqueue, 1 caller"),
+    ("**Redis without persistence:** worker", 0, "worker"),
+    ("Worker with `prefetch=256`", 0, "worker with `prefetch`"),
+    ("One caller enqueueing", 0, "enqueue, 1 caller"),
+]
 
 
 def split(path: Path, mark: str) -> tuple[str, str, str]:
@@ -53,11 +64,13 @@ def update_rows(path: Path, mark: str, rows: Mapping[str, Sequence[str | None]])
     replace(path, mark, text)
 
 
-def read_ratios(page: Path, synced: int) -> dict[tuple[str, str], str]:
-    """Returns the ratio of each row in one language table, or "tie" if its interval includes 1. The key is the workload and the other queue."""
-    [table] = (part for part in split(page, "languages")[1].split("\n\n") if part.startswith(f"| {TITLES[synced]} |"))
-    rows = re.findall(r"(?m)^\| \S+ (.+) \| \S+ \| (\S+): \S+ \| (\S+) \((\S+) to (\S+)\)", table)
-    return {(workload, peer): "tie" if float(low) <= 1 <= float(high) else f"{ratio}×" for workload, peer, ratio, low, high in rows}
+def read_results(page: Path, key: int | str) -> dict[tuple[str, str], str]:
+    """Returns each row's rate and ratio in one language table, keyed by the workload and the other queue. A ratio whose interval
+    includes 1 is a tie."""
+    [table] = (part for part in split(page, "languages")[1].split("\n\n") if part.startswith(f"| {TITLES[key]} |"))
+    rows = re.findall(r"(?m)^\| \S+ (.+) \| (\S+) \| (\S+): \S+ \| (\S+) \((\S+) to (\S+)\)", table)
+    return {(workload, peer): f"{rate} ({'tie' if float(low) <= 1 <= float(high) else ratio + '×'})"
+            for workload, rate, peer, ratio, low, high in rows}
 
 
 def write_headline(root: Path) -> None:
@@ -65,20 +78,19 @@ def write_headline(root: Path) -> None:
     page = root / "docs/benchmarks.md"
     throughput, failover = (read_rows(page, mark) for mark in ("throughput", "failover"))
     [cores] = re.findall(r"on (\d+) cores", split(page, "throughput")[1])
-    peers = "BullMQ", "Sidekiq", "pg-boss", "graphile-worker"
-    text = format_row("Kathikon's jobs per second, relative to", *peers) + "|---" * 5 + "|\n"
-    for synced, batching in (3, "worker, both sides batching"), (0, "worker with `prefetch`"):
-        ratios = read_ratios(page, synced)
-        text += f"| **{TITLES[synced]}** |{'|' * 4}\n"
-        for workload, label in ("worker", "Default worker"), (batching, batching.capitalize()), ("enqueue, 1 caller", "One caller enqueueing"):
-            text += format_row(label, *(ratios.get((workload, peer), "-") for peer in peers))
+    peers = dict(re.findall(r"(BullMQ|Sidekiq) ([\d.]*\d)", split(page, "languages")[1]))
+    text = format_row("Jobs per second", *(f"{language}, against {peer} {peers.get(peer, '')}".strip() for peer, language in PEERS.items()))
+    text += "|---" * 3 + "|\n"
+    for label, key, workload in HEADLINE:
+        results = read_results(page, key)
+        text += format_row(label, *(results.get((workload, peer), "-") for peer in PEERS))
     crash, silent = failover["The leader crashes"], failover["The leader stops responding"]
     releases = {crash[-1], silent[-1], *(re.findall(r"on release ([\d.]*\d)", split(page, mark)[1])[0] for mark in ("throughput", "languages"))}
     measured = " and ".join(sorted(releases, key=lambda release: [*map(int, release.split("."))]))
     replace(root / "README.md", "headline", f"""{text}
-**Kathikon is slower where the ratio is below 1.** A ratio is the median of paired runs{", and a tie is within their noise" * ("| tie" in text)}.
-In these [benchmarks](docs/benchmarks.md) of {measured}, jobs do nothing, all workers have four slots, `prefetch` holds 256 jobs, and all
-processes share {cores} cores and one disk. Synced servers write every job to disk, and Redis is made to wait for a replica.
-Kathikon's three nodes always sync. From C, 64 connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s.
+**Kathikon is slower where the ratio is below 1.** A ratio is the median of paired runs{", and a tie is within their noise" * ("(tie)" in text)}.
+In these [benchmarks](docs/benchmarks.md) of {measured}, jobs do nothing, workers have four slots, and all processes share {cores} cores.
+Kathikon's three nodes always sync. In the first four rows, Redis also has three syncing servers, and waits for a replica.
+From C, 64 connections enqueue {throughput["Enqueue, 64 connections"][0]} jobs/s.
 Failover takes {crash[0]} ms if the leader's process crashes, and {silent[0]} ms if its machine stops responding.
 """)

@@ -15,7 +15,7 @@ ratio, low, high = map(float, sys.argv[1:])
 for row in ROWS + EXTRA_ROWS:
     digits = (9 if row.imitated else row.synced) / 100
     theirs = {"theirs": {"value": 1000}, "ratio": ratio + digits, "low": low, "high": high} if row.peer else {}
-    print(json.dumps({"row": row.name, **row._asdict(), "versions": {"Redis": "1.2.3"}, "ours": {"value": 4321}, **theirs}))
+    print(json.dumps({"row": row.name, **row._asdict(), "versions": {"BullMQ": "4.5", "Redis": "1.2.3"}, "ours": {"value": 4321}, **theirs}))
 EOF
 }
 publish() {
@@ -30,23 +30,25 @@ expect_text "$page" '| Go worker | 4,321 | JavaScript: 1,000 | 2.00 (1.01 to 9.0
 sed -n '/^| .*imitated.* |$/,/^$/p' "$page" >"$scratch/imitated"
 expect_text "$scratch/imitated" '| Python worker, 25 slots, 10 ms jobs | 4,321 | Celery: 1,000 | 2.09 (1.01 to 9.00) |'
 diff <(grep -F ' 2.09 (' "$page") <(grep -F ' to 9.00) |' "$scratch/imitated") || fail 'the tables mix real and imitated disks'
-expect_text "$page" ', with Redis 1.2.3.'
-expect_text "$readme" '| Default worker | 2.03× | - | 2.03× | 2.03× |'
-expect_text "$readme" '| Default worker | 2.00× | 2.00× | - | - |'
+expect_text "$page" ', with BullMQ 4.5, Redis 1.2.3.'
+expect_text "$readme" '| JavaScript, against BullMQ 4.5 | Ruby, against Sidekiq |'
+expect_text "$readme" 'zones:** worker | 4,321 (2.09×) | 4,321 (2.09×) |'
+expect_text "$readme" 'machine:** worker | 4,321 (2.03×) | - |'
+expect_text "$readme" 'persistence:** worker | 4,321 (2.00×) | 4,321 (2.00×) |'
 ! contains "$page" 'libkathikon: 1,000' || fail 'an extra row was published'
 passed 'a failed row is reported and omitted, and the other rows are published'
 
 results 5 | grep replicated-sidekiq >"$scratch/second"
 publish "$scratch/first" "$scratch/second"
-expect_text "$readme" '| Default worker | 2.03× | 5.03× | 2.03× | 2.03× |'
-expect_text "$readme" '| One caller enqueueing | 2.03× | 5.03× | 2.03× | 2.03× |'
+expect_text "$readme" 'machine:** worker | 4,321 (2.03×) | 4,321 (5.03×) |'
+expect_text "$readme" '| One caller enqueueing | 4,321 (2.03×) | 4,321 (5.03×) |'
 passed 'a later file adds and replaces rows'
 
 for interval in '0.5 0.99 1.03×' '0.5 1 tie' '0.9 1.1 tie' '1 2 tie' '1.01 2 1.03×'; do
   read -r low high cell <<<"$interval"
   results 1 "$low" "$high" >"$scratch/third"
   publish "$scratch/third"
-  expect_text "$readme" "| One caller enqueueing | $cell | $cell | $cell | $cell |"
+  expect_text "$readme" "| One caller enqueueing | 4,321 ($cell) | 4,321 ($cell) |"
 done
 passed 'the README shows a tie only if the interval includes 1'
 
