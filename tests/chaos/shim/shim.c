@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -388,7 +389,8 @@ int unlinkat(int folder, const char *name, int flags)
 
 int clock_gettime(clockid_t clock, struct timespec *time)
 {
-    if (shim.clock_gettime == NULL) real("clock_gettime", &shim.clock_gettime);
+    /* A sanitizer's allocator reads the clock before the constructor runs, even inside dlsym(). */
+    if (shim.clock_gettime == NULL) return (int)syscall(SYS_clock_gettime, clock, time);
     int result = shim.clock_gettime(clock, time);
     bool wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
     if (result != 0 || shim.control == NULL) return result;

@@ -357,7 +357,7 @@ TEST(a_fifth_at_once_has_to_wait)
 TEST(a_request_that_was_cancelled_is_not_answered)
 {
     struct fetch fetch;
-    struct service_request other;
+    struct service_request other = {};
     assert_int_equal(ask(&fetch, 1, 0), KTH_OK);
     assert_false(backups_cancel(&backups, &other));
     assert_true(backups_cancel(&backups, &fetch.request));
