@@ -40,6 +40,19 @@ def take_frames(buffer: bytearray) -> Iterator[tuple[int, int, bytes]]:
         yield id, kind, payload
 
 
+def claim_in(line: bytes, body: bytes) -> dict | None:
+    """Returns the claim that a request is or carries."""
+    if b"/jobs/complete" in line:
+        return json.loads(body).get("claim")
+    return json.loads(body) if b"/jobs/claim" in line else None
+
+
+def leases_in(body: bytes) -> list[dict] | None:
+    """Returns the jobs in the response to a heartbeat, a claim or a carried claim. Returns None if the carried claim failed."""
+    response = json.loads(body)
+    return response.get("claim", response).get("jobs")
+
+
 class HttpTap:
     def __init__(self) -> None:
         self.requests, self.responses, self.pending = bytearray(), bytearray(), deque()
@@ -47,8 +60,7 @@ class HttpTap:
     def see_request(self, data: bytes, now_ms: int) -> None:
         self.requests += data
         for line, body in take_http_messages(self.requests):
-            if b"/jobs/claim" in line:
-                claim = json.loads(body)
+            if claim := claim_in(line, body):
                 self.pending.append(Exchange(now_ms, claim["session"], int(claim["number"]), claim["count"], claim.get("prefetch", 0)))
             else:
                 self.pending.append(Exchange(now_ms) if b"/heartbeat" in line else None)
@@ -57,8 +69,8 @@ class HttpTap:
         """Yields the successful exchanges that the data completes."""
         self.responses += data
         for line, body in take_http_messages(self.responses):
-            if self.pending and (exchange := self.pending.popleft()) and b" 200" in line:
-                exchange.tokens = [int(job["token"]) for job in json.loads(body)["jobs"]]
+            if self.pending and (exchange := self.pending.popleft()) and b" 20" in line and (jobs := leases_in(body)) is not None:
+                exchange.tokens = [int(job["token"]) for job in jobs]
                 yield exchange
 
 
