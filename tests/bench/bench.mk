@@ -62,7 +62,7 @@ bench-peers: $(PROGRAMS) $(BENCH) $(PEER_LOAD) $(B)/tests/chaos/shim.so
 	done > $(BENCH_TO)/peers-$(p).jsonl;)
 	@tests/bench/report.py $(BENCH_TO)/*.jsonl | tee $(BENCH_TO)/tables.md
 
-# Installs other job queues, and compares the language packages with them in about 20 minutes. ROWS selects rows, and
+# Installs other job queues, and compares the language packages with them in about 30 minutes. ROWS selects rows, and
 # BENCH_OPTIONS holds other options of run.py.
 SLOW_LINK := $(B)/tests/bench/languages/imitation/slow_link_main
 SLOW_SYNC := $(B)/tests/bench/languages/imitation/slow_sync.so
