@@ -26,11 +26,11 @@ defmodule Kathikon.Reporter do
   @spec add(t(), report()) :: t()
   def add(r, report), do: %{r | waiting: [report | r.waiting]}
 
-  # Returns whether a request can start.
+  # Returns whether a request can start. The request with a claim does not count, because it must delay no completion.
   @spec ready?(t()) :: boolean()
-  def ready?(r), do: r.waiting != [] and map_size(r.sent) < @requests_max
+  def ready?(r), do: r.waiting != [] and map_size(Map.delete(r.sent, r.carrier)) < @requests_max
 
-  # Returns whether the next request may carry a claim. Only one does, so that a stalled download leaves a sender free.
+  # Returns whether the next request may carry a claim. Only one request in flight does.
   @spec can_carry?(t()) :: boolean()
   def can_carry?(r), do: not is_map_key(r.sent, r.carrier) and small_completions?(r.waiting, @carrier_bytes_max)
 
