@@ -20,8 +20,8 @@ module Kathikon
     def initialize(node, tls, cluster)
       @node, @tls, @cluster, @resolver, @lock = node, tls, cluster, Resolver.new(node), Mutex.new
       @common_head = "HTTP/1.1\r\nHost: #{node}\r\nAccept-Encoding: identity\r\n"
-      @idle, @process, @heard_at, @probed_at, @failed_address = [], Kathikon.process_key, -Float::INFINITY, -Float::INFINITY, nil
-      @passed_probe_at = -Float::INFINITY
+      @idle, @process, @failed_address = [], Kathikon.process_key, nil
+      @heard_at = @probed_at = @passed_probe_at = -Float::INFINITY
     end
 
     # Sends one request and returns the node's Response. Raises Unreached or Unanswered.
@@ -98,17 +98,14 @@ module Kathikon
       connection ||= take_idle || open_connection(timer)
       response = connection.exchange(request, timer)
       @responded_address = response.address = connection.address
-      @lock.synchronize { connection = nil if connection.keep_alive? && @idle.size < IDLE_MAX && @idle.push(connection) }
+      @lock.synchronize { connection = nil if response.keep_alive && @idle.size < IDLE_MAX && @idle.push(connection) }
       response
-    rescue *network_errors => e
+    rescue IOError, SystemCallError, SocketError, *(OpenSSL::OpenSSLError if @node.tls) => e # others, such as a timeout, must reach the caller
       abandon(connection.address) if connection
       raise (connection ? Unanswered : Unreached), e.message
     ensure
       connection&.close
     end
-
-    # Other exceptions, such as a caller's timeout, must reach the caller.
-    def network_errors = [IOError, SystemCallError, SocketError, *(OpenSSL::OpenSSLError if @node.tls)]
 
     # Steers later requests away from an address that has failed. The idle connections lead to
     # the same machine, so each of them could cost another timeout.

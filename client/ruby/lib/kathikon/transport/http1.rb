@@ -11,10 +11,10 @@ module Kathikon
   class Response
     DEPTH_MAX = 1000 # of its JSON
 
-    attr_reader :head, :status, :cluster_id, :content_length, :chunked, :keep_alive
+    attr_reader :head, :status, :cluster_id, :content_length, :chunked
     attr_reader :from_node # whether the response has the API's content type; any other response comes from a proxy
     attr_reader :invites # whether the node is the leader, and has capacity for busy clients
-    attr_accessor :body, :address
+    attr_accessor :body, :address, :keep_alive # `keep_alive` is true if the connection can carry another request
 
     # Parses the values that the client reads from every response.
     def initialize(head)
@@ -74,16 +74,12 @@ module Kathikon
       write(request, timer)
       response = read_head(timer)
       response = read_head(timer) while response.status < 200
-      @keep_alive = response.keep_alive
       response.body = (request.start_with?("HEAD ") ? +"" : read_body(response, timer)).force_encoding(Encoding::UTF_8)
-      @keep_alive &&= @input.empty?
+      response.keep_alive &&= @input.empty?
       @reached_node ||= response.from_node
       @used_at = Kathikon.now
       response
     end
-
-    # Returns whether the latest response allows another request on this connection.
-    def keep_alive? = @keep_alive
 
     # Returns whether any response on this connection has come from the API. Any web server can
     # respond to a probe.
@@ -151,7 +147,7 @@ module Kathikon
       return read_chunks(timer) if response.chunked
       length = response.content_length and return read_bytes(length, timer)
       raise IOError, "the response has an invalid length" if response.head.match?(/\nContent-Length:/i)
-      @keep_alive = false
+      response.keep_alive = false
       check_size(@input.bytesize) while read_more(timer)
       @input
     end

@@ -34,19 +34,17 @@ module Kathikon
 
     # Looks for a node that invites this client, in the background, and passes that node to the cluster's Leader.
     def start_search
-      Thread.new(@cluster.first) { |home| search(home) }
+      Thread.new(@cluster.first) do |home|
+        (@cluster.endpoints - [home]).each do |other|
+          took = time(other, must_invite: true)
+          break @cluster.leader.found(other, took, home, time(home)) if took.finite?
+        end
+      end
     rescue ThreadError
       nil
     end
 
     private
-
-    def search(home)
-      (@cluster.endpoints - [home]).each do |other|
-        took = time(other, must_invite: true)
-        break @cluster.leader.found(other, took, home, time(home)) if took.finite?
-      end
-    end
 
     # Looks for a nearer node, and returns whether all probed nodes were ready.
     def survey(current)

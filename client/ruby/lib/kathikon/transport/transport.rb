@@ -101,8 +101,8 @@ module Kathikon
         try_timeout, timer = plan_try(endpoint, content, wait_until + timeout - began - held, held, failed, moved)
         foreign.delete(endpoint)
         begin
-          target, all_headers, text = encode(method, path, content, query, headers, held, try_timeout)
-          response = endpoint.send_request(method, target, all_headers, text, timer)
+          target, all_headers = encode(method, path, content, query, headers, held, try_timeout)
+          response = endpoint.send_request(method, target, all_headers, content, timer)
           cluster.first = endpoint if response.status < 300 && failed.positive?
           return accept(response, cluster, endpoint, direct, maybe_done) if response.status < 300
           error, retry_after = error_for(response), response.retry_after
@@ -190,12 +190,13 @@ module Kathikon
       [left / 2, NODE_TIMEOUT * (1 << [failed / settings.cluster.endpoints.size, 30].min), TIMEOUT_MAX].min
     end
 
-    def upload?(content) = content.is_a?(String) && content.bytesize > UPLOAD_BYTES
+    def upload?(content) = content && content.bytesize > UPLOAD_BYTES
 
-    # Returns the body for one try. It is a text unless the long-poll time must still be added.
+    # Returns the text of one try's body, or nil. `held` is the remaining long-poll time.
     def content_of(body, held)
       body = body.call if body.is_a?(Proc)
-      body.nil? || body.is_a?(String) || held.positive? ? body : Kathikon.to_json(body)
+      return body if body.nil? || body.is_a?(String)
+      Kathikon.to_json(held.positive? ? { **body, wait_ms: (held * 1000).round } : body)
     end
 
     # Returns the delay before the next try, which is zero until every node has been tried.
@@ -205,22 +206,19 @@ module Kathikon
       [[PAUSE * (2**[rounds - 1, 10].min), PAUSE_MAX].min * (0.5 + (rand / 2)), [retry_after, PAUSE_MAX].min].max
     end
 
-    # Returns the target, headers and body for one try. `held` is the remaining long-poll time.
+    # Returns the target and the headers for one try. Without a body, the query has the long-poll time.
     def encode(method, path, body, query, headers, held, try_timeout)
       if "#{method}#{path}".count("\x00-\x20\x7f").positive? # faster than a regular expression
         raise Invalid.new("#{method} #{path.inspect} contains a space or a control character; percent-encode the path", field: "path")
       end
-      if held.positive?
-        fields = { wait_ms: (held * 1000).round }
-        method == "GET" ? query = { **query, **fields } : body = { **body, **fields }
-      end
+      query = { **query, wait_ms: (held * 1000).round } if held.positive? && !body
       headers = body ? { "Content-Type" => "application/json", **headers } : headers.dup
       headers.update(@secret.headers) unless overridden?
       id = settings.cluster.id and headers["Kathikon-Cluster"] = id
       headers["Kathikon-Timeout-Start"] = "body" if upload?(body)
       timeout_ms = ([try_timeout - RESPONSE_MARGIN, try_timeout / 2].max * 1000).round
       query = query.empty? ? "timeout_ms=#{timeout_ms}" : URI.encode_www_form({ **query, timeout_ms: timeout_ms })
-      ["#{path}?#{query}", headers, body.nil? || body.is_a?(String) ? body : Kathikon.to_json(body)]
+      ["#{path}?#{query}", headers]
     end
 
     def error_for(response)
