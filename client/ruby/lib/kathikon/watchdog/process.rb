@@ -16,9 +16,7 @@ module Kathikon
     # `pools` has the connection settings of each pool.
     def initialize(parent, pools)
       @parent, @buffer, @output = parent, +"", Thread::Queue.new
-      @sessions = pools.each_with_index.map do |settings, index|
-        WatchedSession.new(parent, settings) { |fields| @output << "#{JSON.generate({ pool: index, **fields })}\n" }
-      end
+      @sessions = pools.map.with_index { |settings, index| WatchedSession.new(parent, settings) { |fields| @output << { pool: index, **fields } } }
     end
 
     def run
@@ -82,13 +80,13 @@ module Kathikon
       lines.map { |line| JSON.parse(line) }.each do |index, message|
         next @sessions[index].update(message) unless message["asked"]
         # This thread answers, because the session's thread may be waiting for a node.
-        @output << "#{JSON.generate({ **message, pool: index, **@sessions[index].renewal })}\n"
+        @output << { **message, pool: index, **@sessions[index].renewal }
       end
     end
 
     # Runs in a separate thread, because a blocked worker can let the pipe fill up.
     def write_messages
-      loop { $stdout.write(@output.pop) }
+      loop { $stdout.write("#{JSON.generate(@output.pop)}\n") }
     rescue Errno::EPIPE
       nil # `read_messages` detects that the worker has exited
     end

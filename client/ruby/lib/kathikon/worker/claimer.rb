@@ -101,7 +101,7 @@ module Kathikon
     end
 
     def accept(claim, attempts, sent_at)
-      return unless @claims.finish(claim, attempts.size) { @slots.prefetch.claimed(claim.prefetch, attempts.size >= claim.wanted) }
+      return unless @claims.finish(claim, attempts.size) { @slots.prefetch.claimed(claim.prefetch, attempts.size >= claim.slots + claim.prefetch) }
       @is_prompt = attempts.size >= claim.slots && Kathikon.now < sent_at + PROMPT
       attempts.each_with_index do |attempt, position|
         attempt.requested_at, attempt.prefetched = sent_at, position >= claim.slots

@@ -10,9 +10,7 @@ module Kathikon
 
     # `extra` is true if other claims were open when this claim began. `as_text` is true after an undecodable response.
     # A claim has no `thread` while completions carry it. `carried_at` is when they left.
-    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :as_text, :retried, :carried_at) do
-      def wanted = slots + prefetch
-    end
+    Claim = Struct.new(:session, :number, :slots, :prefetch, :extra, :thread, :as_text, :retried, :carried_at)
 
     attr_reader :open, :last, :reserved # the claims, oldest first; the highest number so far; their slots
 

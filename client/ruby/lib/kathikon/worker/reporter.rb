@@ -14,7 +14,8 @@ module Kathikon
     TIMEOUT = 8.0 # for each request; one of several nodes gets half
     UPLOAD_TIMEOUT_MAX = 64.0
 
-    Report = Struct.new(:attempt, :verb, :fields)
+    # `row` is the JSON text for a bulk request, or nil if the report cannot share a request.
+    Report = Struct.new(:attempt, :verb, :fields, :row)
 
     # The block receives the attempts whose outcome the cluster has confirmed or finally rejected.
     def initialize(transport, warnings, claimer, &on_reported)
@@ -39,7 +40,7 @@ module Kathikon
 
     # Waits for outcomes, and sends those that are ready.
     def send_outcomes
-      send_rows(@lock.synchronize do
+      send_all(@lock.synchronize do
         @ready.wait(@lock) while @pending.empty?
         take
       end)
@@ -49,10 +50,10 @@ module Kathikon
     # A sender has been woken for them too, so no outcome depends on this call.
     def send_waiting
       return unless @claimer.may_carry?
-      send_rows(rows = @lock.synchronize { take })
-      rows = nil
+      send_all(reports = @lock.synchronize { take })
+      reports = nil
     ensure
-      enqueue(rows.map(&:first)) if rows # an earlier handler has left something that killed or interrupted this thread
+      enqueue(reports) if reports # an earlier handler has left something that killed or interrupted this thread
     end
 
     # Sends one job's outcome and retries until a node responds. If the cluster rejects the outcome as
@@ -91,21 +92,20 @@ module Kathikon
       end
     end
 
-    # Takes the reports for one request from the queue, and returns [report, JSON text] pairs. The text is nil if the report cannot
-    # share a request.
+    # Takes the reports for one request from the queue, and returns them with their rows.
     def take
-      rows, bytes = [], 0
-      while rows.size < ROWS_MAX && bytes < BYTES_MAX && (report = @pending.shift)
-        rows << [report, text = row_of(report)]
-        bytes += text.to_s.bytesize
+      reports, bytes = [], 0
+      while reports.size < ROWS_MAX && bytes < BYTES_MAX && (report = @pending.shift)
+        bytes += (report.row = row_of(report)).to_s.bytesize
+        reports << report
       end
       @ready.signal unless @pending.empty?
-      rows
+      reports
     end
 
-    def send_rows(rows)
-      groups = rows.group_by { |report, text| report.verb if text }
-      groups.delete(nil)&.each { |report, _| send_alone(report) }
+    def send_all(reports)
+      groups = reports.group_by { |report| report.verb if report.row }
+      groups.delete(nil)&.each { |report| send_alone(report) }
       groups.each { |verb, shared| send_shared(verb, shared, may_carry: verb == "complete" && groups.one?) }
     end
 
@@ -120,10 +120,10 @@ module Kathikon
     end
 
     # Sends a bulk request. A row that it does not confirm is sent alone, where its error is handled.
-    def send_shared(verb, rows, may_carry:)
-      texts = rows.map(&:last)
+    def send_shared(verb, reports, may_carry:)
+      texts = reports.map(&:row)
       responses = (post_with_claim(texts) if may_carry && texts.sum(&:bytesize) < CARRY_BYTES) || post_rows(verb, texts)
-      confirmed, others = rows.map(&:first).partition.with_index { |_, position| responses[position]&.key?("state") }
+      confirmed, others = reports.partition.with_index { |_, position| responses[position]&.key?("state") }
       @on_reported.call(confirmed.map(&:attempt).each { |attempt| attempt.reported = true })
       others.each { |report| send_alone(report) }
     end

@@ -79,12 +79,9 @@ module Kathikon
     # `stop`. A worker that is already running is not started a second time.
     def start
       @thread = Thread.new(@engine = Engine.new(self, true), &:run) unless @thread&.alive?
-      return self unless block_given?
-      begin
-        yield self
-      ensure
-        stop
-      end
+      block_given? ? yield(self) : self
+    ensure
+      stop if block_given?
     end
 
     # Gracefully shuts down a worker started with `start`, and waits for it. Running jobs have the
