@@ -26,10 +26,9 @@ module Kathikon
       def perform(twice: false)
         @attempt = 1
         run_unreported if twice
-        ending = run_handler
+        @result = run_handler.last[:result]
         @state, @error = "completed", nil
         @store.write(nil)
-        @result = ending.last[:result]
         result unless Results.dropped?(@result)
       rescue Snooze
         @state = "scheduled"

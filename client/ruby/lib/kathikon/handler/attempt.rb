@@ -27,20 +27,20 @@ module Kathikon
   end
 
   # Returns the request fields that name the running job when it adds to `batch`, or an empty Hash outside a handler.
-  # The job can then add to its own closed batch, and no batch waits for a duplicate of that job. `client` is internal.
-  def self.membership(batch, client = nil)
+  # The job can then add to its own closed batch, and no batch waits for a duplicate of that job. Internal to the package.
+  def self.membership(batch, client)
     attempt = batch.is_a?(String) && leased_from(client)
     attempt ? { member: attempt.id, member_token: attempt.token } : {}
   end
 
   # Returns the header that lets the running job add work to a full cluster, or an empty Hash outside a handler.
   # Internal to the package.
-  def self.lease_header(client = nil) = leased_from(client) ? { "Kathikon-Lease" => "#{current.id}:#{current.token}" } : {}
+  def self.lease_header(client) = leased_from(client) ? { "Kathikon-Lease" => "#{current.id}:#{current.token}" } : {}
 
   # Returns the running job, unless its lease is from another cluster than that of `client`. Internal to the package.
   def self.leased_from(client)
     return unless current&.token
-    current if !client || !current.client || current.client.transport.settings.cluster.same?(client.transport.settings.cluster)
+    current if !current.client || current.client.transport.settings.cluster.same?(client.transport.settings.cluster)
   end
 
   # One attempt at a job, as its handler sees it. Get it with `Kathikon.current`.

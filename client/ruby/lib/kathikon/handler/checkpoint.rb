@@ -29,16 +29,15 @@ module Kathikon
       def read = Kathikon.payload(@attempt.request("GET", "checkpoint"), "checkpoint")
 
       # The numbers of an attempt's saves must rise. They come from the clock, so that they also rise
-      # between a worker and the job's process.
+      # between a worker and the job's process. A save is retried like an outcome: until the cluster
+      # responds, or the worker gives up the job.
       def write(value)
         @number = [@number + 1, Process.clock_gettime(Process::CLOCK_MONOTONIC, :microsecond)].max
-        put({ token: @attempt.token, number: @number, checkpoint: value }.compact)
+        body = { token: @attempt.token, number: @number, checkpoint: value }.compact
+        Retries.with_backoff(method(:check_failure)) { @attempt.request("PUT", "checkpoint", body) }
       end
 
       private
-
-      # Retries like an outcome: until the cluster responds, or the worker gives up the job.
-      def put(body) = Retries.with_backoff(method(:check_failure)) { @attempt.request("PUT", "checkpoint", body) }
 
       def check_failure(error)
         raise error if !error.is_a?(Error) || error.is_a?(Full) || !Retries.resend?(error)
@@ -61,7 +60,7 @@ module Kathikon
     def save(value, external: nil)
       uninterrupted do
         check_size(pack(value = round_trip(value, "the checkpoint"), @state))
-        transactions.after_commit(value, external) { |newest| write(newest) }
+        transactions.save(value, external) { |newest| write(newest) }
         nil
       end
     end
@@ -69,7 +68,7 @@ module Kathikon
     # Returns the Hash that the Active Job adapter has saved, or nil. The handler neither sees nor overwrites it.
     def state = @lock.synchronize { current.then { @state } }
 
-    def save_state(state, value) = uninterrupted { write(value, state) }
+    def save_state(state) = uninterrupted { write(newest, state) }
 
     # Sets the checkpoint of a job that has not saved any.
     def inherit(value) = @lock.synchronize { @inherited, @loaded = value, false }
@@ -108,7 +107,7 @@ module Kathikon
       uninterrupted do
         result = round_trip(value, "the result of step #{name.inspect}")
         check_size(pack({ **steps, **transactions.steps, name => result }, @state))
-        transactions.after_commit(result, external, step: name, on_rollback: -> { @names.delete(name) }) { write_steps({ **steps, name => result }) }
+        transactions.save_step(name, result, external, on_rollback: -> { @names.delete(name) }) { write_steps({ **steps, name => result }) }
         Kathikon.copy(result)
       end
     rescue TypeError, Invalid
@@ -169,7 +168,6 @@ module Kathikon
       @loaded = false # a save that fails may still have taken effect
       @store.write(stored)
       @value, @state, @loaded = value, state, true
-      nil
     end
 
     def round_trip(value, what)

@@ -52,6 +52,9 @@ module Kathikon
       raise ResultDropped, "job #{id} has completed, but its result was dropped: #{result[DROPPED]}"
     end
 
+    # Returns the results that a route of the HTTP API lists. Internal to the package.
+    def self.fetch(transport, path, partial) = new(partial) { |cursor| transport.call("GET", path, query: { limit: PAGE, cursor: cursor }.compact) }
+
     # The block returns the page for a cursor. The first page has a nil cursor.
     def initialize(partial, &pages)
       @partial, @pages, @first = partial, pages, pages.call(nil)

@@ -58,34 +58,32 @@ module Kathikon
       @attempt, @locked, @steps, @saves = attempt, locked, {}, []
     end
 
-    # Yields the value after the calling thread's transactions commit, or at once if there are none or the work is `external`.
-    # The value is the whole checkpoint, or the result of a `step`. A rollback of that step calls `on_rollback` instead.
-    def after_commit(value, external, step: nil, on_rollback: nil, &write)
+    # Yields after the calling thread's transactions commit, or at once if there are none or the work is `external`.
+    # A rollback calls `on_rollback` instead.
+    def save_step(name, result, external, on_rollback:)
       connections = external ? [] : Transactions.connections(@attempt)
-      return connections.empty? ? yield(value) : defer_step(connections, step, value, on_rollback, &write) if step
-      @undone_by_snooze = false
-      connections.empty? ? yield(value).then { @saves.clear } : defer_save(connections, value, external.nil?, &write)
-    end
-
-    private
-
-    def defer_step(connections, name, result, on_rollback)
+      return yield if connections.empty?
       @steps[name] = result
       defer(connections, "step #{name.inspect}") do |committed|
         @steps.delete(name)
-        committed ? yield(result) : on_rollback.call
+        committed ? yield : on_rollback.call
       end
     end
 
-    # The saves of one transaction share one write.
-    def defer_save(connections, value, is_unmarked, &write)
+    # Works like `save_step`, but yields the whole checkpoint. The saves of one transaction share one write.
+    def save(value, external, &write)
+      connections = external ? [] : Transactions.connections(@attempt)
+      @undone_by_snooze = false
+      return yield(value).then { @saves.clear } if connections.empty?
       transactions = connections.map(&:current_transaction)
       unless @saves.last&.transactions == transactions
         @saves << (save = Save.new(transactions))
         defer(connections, "the checkpoint") { |committed| settle(save, committed, &write) }
       end
-      @saves.last.value, @saves.last.is_unmarked = value, is_unmarked
+      @saves.last.value, @saves.last.is_unmarked = value, external.nil?
     end
+
+    private
 
     # Writes or drops a save, unless a later save has replaced it. If the write fails, this attempt
     # still loads the value, so that it does not repeat the committed work.

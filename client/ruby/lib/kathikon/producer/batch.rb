@@ -66,18 +66,17 @@ module Kathikon
     # Yields this batch and then closes it. Internal to the client.
     def fill
       outer, Thread.current[:kathikon_batch] = Batch.current, self
-      begin
-        yield self
-        has_ended = true
-      rescue Exception
-        has_ended = true
-        abandon unless @key
-        raise
-      ensure
-        Thread.current[:kathikon_batch] = outer
-        reject_early_exit unless has_ended || Thread.current.status == "aborting"
-      end
+      yield self
+    rescue Exception
+      has_ended = true
+      abandon unless @key
+      raise
+    else
+      has_ended = true
       tap(&:close)
+    ensure
+      Thread.current[:kathikon_batch] = outer
+      reject_early_exit unless has_ended || Thread.current.status == "aborting"
     end
 
     # Closes the batch to new jobs. The batch finishes when all its jobs have finished.
@@ -107,9 +106,7 @@ module Kathikon
 
     # Returns the current Results of the batch's jobs in enqueue order, without waiting for them to
     # finish. If some jobs are missing, iterating raises ResultsGone unless `partial` is true.
-    def results(partial: false)
-      Results.new(partial) { |cursor| call("GET", "/v1/batches/#{@id}/results", query: { limit: Results::PAGE, cursor: cursor }.compact) }
-    end
+    def results(partial: false) = Results.fetch(@client.transport, "/v1/batches/#{@id}/results", partial)
 
     private
 

@@ -120,11 +120,7 @@ module Kathikon
     def get_batch(id) = @transport.call("GET", path(:batches, id))
 
     # Returns the upstream Results of a job. In a handler, use `Kathikon.current.before` instead.
-    def before(id, partial: false)
-      Results.new(partial) do |cursor|
-        @transport.call("GET", path(:jobs, id, :before), query: { limit: Results::PAGE, cursor: cursor }.compact)
-      end
-    end
+    def before(id, partial: false) = Results.fetch(@transport, path(:jobs, id, :before), partial)
 
     # Calls any route of the HTTP API and returns the parsed response. The timeout, retries and
     # errors are the same as for other methods. Every node lists the routes at `/openapi.yaml`. The

@@ -88,20 +88,19 @@ module Kathikon
       raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
       filters = fields[:dry] ? states.map { |state| { state: state } } : [{ states: states }] # the cluster orders the states of a change
-      filters.each_with_object(BulkResult.new(0, 0)) { |filter, total| finish(action, post(action, where: { **@where, **filter }, **fields), total) }
+      filters.each_with_object(BulkResult.new(0, 0)) { |filter, total| apply(action, { where: { **@where, **filter }, **fields }, total) }
     end
 
-    # Adds a response and its continuations to the total.
-    def finish(action, part, total)
-      while part
+    # Sends a request and its continuations, and adds their responses to the total.
+    def apply(action, body, total)
+      while body
+        # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
+        part = request("POST", "/v1/jobs/#{action}", body, query: action == :delete && body[:where] ? { run_ms: 0 } : {})
         total.done += part["done"].to_i
         total.refused += part["refused"].to_i
         total.reason ||= part["detail"] if total.refused.positive?
-        part = part["more"] && post(action, next: part["next"])
+        body = part["more"] && { next: part["next"] }
       end
     end
-
-    # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
-    def post(action, body) = request("POST", "/v1/jobs/#{action}", body, query: action == :delete && body[:where] ? { run_ms: 0 } : {})
   end
 end
