@@ -76,6 +76,14 @@ class MistakesTest < Minitest::Test
     assert_equal 1, member.result["rows"]
   end
 
+  def test_an_exhausted_enumerator_in_the_block_does_not_silently_end_the_results
+    job = { "state" => "completed" }
+    results = Kathikon::Results.new(false) { |cursor| { "jobs" => [job], "gone" => 0, "cursor" => ("last" unless cursor) } }
+    names = %w[a b c].each
+    assert_same(results, results.each { names.next })
+    assert_raises(StopIteration) { results.each { names.next } }
+  end
+
   def test_progress_becomes_a_whole_percentage
     attempt = Kathikon::Attempt.allocate
     { 100.0 / 3 => 33, -1 => 0, 101 => 100, Float::INFINITY => 100, Float::NAN => 0 }.each do |given, sent|

@@ -64,14 +64,15 @@ module Kathikon
     def each(&block)
       return enum_for(:each) unless block
       page = @first
-      loop do
+      while page # `loop` would swallow a StopIteration from the block
         # Check for missing jobs only on the first and last pages. On other pages, the count of
         # missing jobs includes jobs that an earlier page returned and that were removed afterward.
         check(page) if page.equal?(@first) || page["cursor"].nil?
         # In a batch, a job that continues as a new job is represented by that new job.
         page["jobs"].each { |job| block.call(outcome(job)) unless @counts && Results.successor(job) }
-        page["cursor"] ? page = @pages.call(page["cursor"]) : (return self)
+        page = page["cursor"] && @pages.call(page["cursor"])
       end
+      self
     end
 
     private
