@@ -5,6 +5,7 @@ import os
 import traceback
 from collections import deque
 from collections.abc import Iterator
+from itertools import islice
 
 from ..errors import Discard, Retry, Snooze, Stopped
 
@@ -22,10 +23,10 @@ def reason_of(error: BaseException, message: str | None = None) -> str:
     exception's first line and stack trace.
     """
     try:
-        related, omitted = _related(error)
+        related = _related(error)
         sections = [_section(_with_member(error), error) if message is None else [message, *_notes(error)]]
-        sections += [_section(f"{label}: {headline(other)}", other) for label, other in related]
-        if omitted:
+        sections += [_section(f"{label}: {headline(other)}", other) for label, other in islice(related, ERRORS_MAX - 1)]
+        if next(related, None):
             sections.append(["More exceptions were omitted."])
         return _fit(sections)
     except BaseException:  # an exception's attributes are application code
@@ -84,19 +85,15 @@ def _unexpected(error: BaseException) -> Iterator[BaseException]:
         yield error
 
 
-def _related(error: BaseException) -> tuple[list[tuple[str, BaseException]], bool]:
-    """Return the causes and group members with their labels, nearest first, and whether there are more."""
-    found: list[tuple[str, BaseException]] = []
+def _related(error: BaseException) -> Iterator[tuple[str, BaseException]]:
+    """Yield the causes and group members with their labels, nearest first."""
     seen, waiting = {id(error)}, deque([error])
     while waiting:
         for label, other in _neighbors(waiting.popleft()):
             if id(other) not in seen:
-                if len(seen) == ERRORS_MAX:
-                    return found, True
                 seen.add(id(other))
-                found.append((label, other))
                 waiting.append(other)
-    return found, False
+                yield label, other
 
 
 def _neighbors(error: BaseException) -> Iterator[tuple[str, BaseException]]:

@@ -5,19 +5,10 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any
 
 from .._base.logs import log
 from ..errors import Stopped
-
-
-class Transaction(Protocol):
-    """An open transaction or savepoint."""
-
-    def on_commit(self, callback: Callable[[], None]) -> None: ...
-
-    def will_call(self, callback: Callable[[], None]) -> bool:
-        """Return whether the callback still waits for the commit. A rollback drops it."""
 
 
 @dataclass
@@ -33,6 +24,7 @@ class DjangoTransaction:
         callbacks.insert(0, callbacks.pop())  # Django skips the callbacks that follow one that raises
 
     def will_call(self, callback: Callable[[], None]) -> bool:
+        """Return whether the callback still waits for the commit. A rollback drops it."""
         return any(entry[1] is callback for entry in self._connection.run_on_commit)
 
 
@@ -83,6 +75,9 @@ class HookTransaction:
 
     def will_call(self, callback: Callable[[], None]) -> bool:
         return callback in self._callbacks
+
+
+Transaction = DjangoTransaction | HookTransaction  # an open transaction or savepoint
 
 
 class Commit:

@@ -8,7 +8,7 @@ from typing import Any, Literal, TypedDict
 
 from .._base.arguments import check_names
 from .._base.settings import milliseconds
-from .job import NewJob
+from .job import NewJob, rate_fields
 
 # The API's names of the settings that it spells differently.
 API_NAMES = {
@@ -80,8 +80,6 @@ def queue_body(settings: Mapping[str, Any]) -> dict[str, Any]:
         key = API_NAMES.get(name, name)
         if name != "rate":
             body[key] = milliseconds(value, name) if key.endswith("_ms") and value is not None else value
-        elif value is None or isinstance(value, (tuple, list)) and len(value) == 2:
-            body.update(rate_count=value and value[0], rate_period_ms=value and milliseconds(value[1], name))
         else:
-            raise TypeError(f"rate takes a count and a period in seconds, such as (100, 60), not {value!r}")
+            body |= {"rate_count": None, "rate_period_ms": None} if value is None else rate_fields(value, name)
     return body

@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from .._base.settings import Node, Settings
 from .http1 import Request, Response, Stale, Unanswered, Unreached, exchange, watched
@@ -28,15 +28,32 @@ PROBE_TIMEOUT = 4.0  # timeout for the probe that checks for plain HTTP
 LOOKUP_POLL = 0.002  # interval between checks of a pending DNS lookup
 
 
-class Signal(Protocol):
-    """Wakes one waiting caller. `wait()` returns whether the signal was set in time."""
+class ThreadSignal:
+    """Wakes one waiting thread, once. It is much cheaper than a threading.Event."""
 
-    def set(self) -> None: ...
-    async def wait(self, seconds: float) -> bool: ...
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._lock.acquire()
+
+    def set(self) -> None:
+        try:
+            self._lock.release()
+        except RuntimeError:  # the signal is already set
+            pass
+
+    async def wait(self, seconds: float) -> bool:
+        """Return whether the signal was set in time."""
+        return self._lock.acquire(timeout=min(seconds, threading.TIMEOUT_MAX))
+
+
+Signal = ThreadSignal | AsyncSignal
 
 
 class Pool:
     """A thread-safe connection pool. Subclasses provide blocking or async I/O."""
+
+    signal: type[Signal]
+    _stream: type[Stream]
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -66,12 +83,6 @@ class Pool:
         """Return a value that identifies the calling thread or task."""
         raise NotImplementedError
 
-    def signal(self) -> Signal:
-        raise NotImplementedError
-
-    def _stream(self, *arguments: Any) -> Stream:
-        raise NotImplementedError
-
     def close(self) -> None:
         self._plain_http.clear()
         for idle in list(self._idle.values()):
@@ -94,12 +105,10 @@ class Pool:
                 if pooled and (time.monotonic() - used_at > idle_timeout or stream.is_closed()):
                     continue
                 response = await exchange(stream, node, request)
-                if response.status == 421:  # the next connection repeats the lookup, because the name may have moved
+                # The name may have moved, or this address may be cut off from the leader. The next connection repeats the lookup.
+                if response.status == 421 or (response.is_unserved() and may_have_several_addresses(node)):
                     self._abandon(node, stream)
                     return response._replace(address=stream.address)
-                if response.is_unserved() and may_have_several_addresses(node):  # this address may be cut off from the leader
-                    self._abandon(node, stream)
-                    return response
                 reusable = response.headers.get("connection", "").lower() != "close" and len(idle) < IDLE_MAX
                 return response
             except ConnectionError as error:
@@ -190,6 +199,8 @@ def patched_sleep(seconds: float, imported: Callable[[float], None] = time.sleep
 class Blocking(Pool):
     """A pool of blocking sockets. Tests can replace `sleep`."""
 
+    signal, _stream = ThreadSignal, BlockingStream
+
     def __init__(self, settings: Settings, sleep: Callable[[float], None] = patched_sleep) -> None:
         super().__init__(settings)
         self._sleep = sleep
@@ -200,32 +211,11 @@ class Blocking(Pool):
     def caller(self) -> object:
         return threading.get_ident()
 
-    def signal(self) -> Signal:
-        return _ThreadSignal()
-
-    def _stream(self, *arguments: Any) -> Stream:
-        return BlockingStream(*arguments)
-
-
-class _ThreadSignal:
-    """A signal for a single wait. It is much cheaper than a threading.Event."""
-
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._lock.acquire()
-
-    def set(self) -> None:
-        try:
-            self._lock.release()
-        except RuntimeError:  # the signal is already set
-            pass
-
-    async def wait(self, seconds: float) -> bool:
-        return self._lock.acquire(timeout=min(seconds, threading.TIMEOUT_MAX))
-
 
 class Streams(Pool):
     """A pool of asyncio streams for one event loop."""
+
+    signal, _stream = AsyncSignal, AsyncStream
 
     async def open(self) -> Streams:
         self._end = self._close_with_loop()
@@ -252,9 +242,3 @@ class Streams(Pool):
 
     def caller(self) -> object:
         return asyncio.current_task()
-
-    def signal(self) -> Signal:
-        return AsyncSignal()
-
-    def _stream(self, *arguments: Any) -> Stream:
-        return AsyncStream(*arguments)

@@ -56,7 +56,7 @@ class Response(NamedTuple):
     reason: str
     headers: dict[str, str]  # only those that match USED_HEADER, with lowercase names
     body: bytes
-    address: Any = None  # for the status 421, the address that responded, in getaddrinfo() format
+    address: Any = None  # the address that responded, if the pool has abandoned it, in getaddrinfo() format
 
     def kind(self) -> str:
         return self.headers.get("content-type", "").partition(";")[0].strip().lower()

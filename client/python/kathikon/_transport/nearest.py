@@ -45,16 +45,23 @@ class Nearest:
             self._node, self._streak = at, self._streak + 1 if at == self._node else 1
             if self._streak > CONFIRMATIONS and self._streak % STRIDE != CONFIRMATIONS:
                 return
-            _in_background(self._run, settings, list(settings.nodes), at, move)
+            _in_background(self._survey, settings, at, move)
 
-    def _run(self, settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> None:
-        if not _survey(settings, nodes, at, move):
+    def _survey(self, settings: Settings, at: int, move: Callable[[int, int], None]) -> None:
+        """Look for a nearer node. A probed node that is not ready ends the streak."""
+        times = [own := _time(settings, settings.nodes[at])]
+        if NEAR <= own < math.inf:
+            times = [own if index == at else _time(settings, node) for index, node in enumerate(settings.nodes)]
+            best = min(times)
+            if 2 * best < own and 2 * best < _time(settings, settings.nodes[at]):  # this process may have been busy during the first measurement
+                move(at, times.index(best))
+        if math.inf in times:
             self._streak = 0
 
 
 def start_search(settings: Settings, home: int, leader: Leader) -> None:
     """Look for a node that invites this client, in the background, and pass that node to `leader`."""
-    _in_background(_search, settings, list(settings.nodes), home, leader)
+    _in_background(_search, settings, home, leader)
 
 
 def _in_background(function: Callable[..., None], *arguments: object) -> None:
@@ -62,22 +69,10 @@ def _in_background(function: Callable[..., None], *arguments: object) -> None:
         threading.Thread(target=function, args=arguments, name="kathikon survey", daemon=True).start()
 
 
-def _search(settings: Settings, nodes: list[Node], home: int, leader: Leader) -> None:
-    for at, node in enumerate(nodes):
+def _search(settings: Settings, home: int, leader: Leader) -> None:
+    for at, node in enumerate(settings.nodes):
         if at != home and (took := _time(settings, node, must_invite=True)) < math.inf:
-            return leader.on_found(at, took, home, _time(settings, nodes[home]))
-
-
-def _survey(settings: Settings, nodes: list[Node], at: int, move: Callable[[int, int], None]) -> bool:
-    """Look for a nearer node, and return whether all probed nodes were ready."""
-    own = _time(settings, nodes[at])
-    if not NEAR <= own < math.inf:
-        return own < NEAR
-    times = [own if index == at else _time(settings, node) for index, node in enumerate(nodes)]
-    best = min(times)
-    if 2 * best < own and 2 * best < _time(settings, nodes[at]):  # this process may have been busy during the first measurement
-        move(at, times.index(best))
-    return math.inf not in times
+            return leader.on_found(at, took, home, _time(settings, settings.nodes[home]))
 
 
 def _time(settings: Settings, node: Node, must_invite: bool = False) -> float:

@@ -1,4 +1,7 @@
-"""Connections to a node, as blocking sockets and as asyncio transports. Durations are in seconds."""
+"""Connections to a node, as blocking sockets and as asyncio transports.
+
+Each async method can be called again after a TimeoutError, and then continues. Addresses are in getaddrinfo() format, and durations in seconds.
+"""
 from __future__ import annotations
 
 import asyncio
@@ -10,24 +13,11 @@ import socket
 import ssl
 from collections import deque
 from collections.abc import Callable
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from .._base.tls import check_server_name
 
 R = TypeVar("R")
-
-
-class Stream(Protocol):
-    """A byte stream to a node. Each async method can be called again after a TimeoutError, and then continues."""
-
-    address: Any  # in getaddrinfo() format
-
-    async def connect(self, seconds: float) -> None: ...
-    def write(self, data: bytes) -> None: ...
-    async def flush(self, seconds: float) -> None: ...
-    async def receive(self, seconds: float) -> bytes: ...
-    def is_closed(self) -> bool: ...
-    def close(self) -> None: ...
 
 
 class BlockingStream:
@@ -202,3 +192,6 @@ class AsyncStream(asyncio.Protocol):
     def resume_writing(self) -> None:
         self._is_paused = False
         self._changed.set()
+
+
+Stream = BlockingStream | AsyncStream

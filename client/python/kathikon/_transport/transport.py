@@ -50,6 +50,8 @@ JSON = {"Content-Type": "application/json"}
 # Encodes a value that is known to be JSON. For an application's values, use to_json().
 encode = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False, allow_nan=False).encode
 
+transports: weakref.WeakSet[Transport] = weakref.WeakSet()  # all transports in this process
+
 
 @dataclass
 class Delivery:
@@ -128,7 +130,7 @@ def _with_times(method: str, path: str, query: Mapping[str, Any] | None, body: A
     if wait is not None and method == "GET":
         parameters["wait_ms"] = round(wait * 1000)
     elif wait is not None:
-        body = {**body, "wait_ms": round(wait * 1000)}
+        body = to_json({**body, "wait_ms": round(wait * 1000)})
     return f"{path}?{urlencode(parameters)}" if len(parameters) > 1 else f"{path}?timeout_ms={timeout_ms}", body
 
 
@@ -224,7 +226,7 @@ class Transport:
         self._clock = clock
         self._rand = rand
         self._first = random.randrange(len(settings.nodes))  # the home node, which a call tries first unless it uses the leader
-        _transports.add(self)
+        transports.add(self)
 
     @property
     def blocking(self) -> Blocking:
@@ -276,8 +278,8 @@ class Transport:
         which does not count toward `timeout`.
         """
         nodes, local = self.settings.nodes, self._local.get()
-        if not (wait or body is None or isinstance(body, bytes) or callable(body)):
-            body, headers = to_json(body), {**JSON, **(headers or {})}
+        if not (body is None or isinstance(body, bytes) or callable(body)):
+            body, headers = body if wait else to_json(body), {**JSON, **(headers or {})}  # each try of a long poll has its own body
         start = self._clock()
         policy = RetryPolicy(len(nodes), start + wait + (self.settings.timeout if timeout is None else timeout), start + wait, self._rand)
         first = self._first % len(nodes)
@@ -384,14 +386,12 @@ class Transport:
         foreign.clear()
         return True
 
-    async def _try(self, pool: Pool, node: Node, method: str, target: str, body: Any, headers: Mapping[str, str] | None,
+    async def _try(self, pool: Pool, node: Node, method: str, target: str, body: bytes | None, headers: Mapping[str, str],
                    seconds: float, upload: float = 0.0, watch: Watch | None = None) -> Response:
         """Send one try to one node."""
-        sent = {**(headers or {}), **self.settings.cluster.headers()}
+        sent = {**headers, **self.settings.cluster.headers()}
         if upload:
             sent["Kathikon-Timeout-Start"] = "body"
-        if body is not None and not isinstance(body, bytes):
-            body, sent = to_json(body), {**JSON, **sent}
         request = Request(method, target, sent, body or b"", seconds, upload, watch)
         try:
             response = await pool.send(node, request)
@@ -422,17 +422,9 @@ def _responds(pool: Blocking, node: Node) -> bool:
     return is_from_node(request, response) and response.status != 421
 
 
-_transports: weakref.WeakSet[Transport] = weakref.WeakSet()
-
-
-def all_transports() -> list[Transport]:
-    """Return all transports in this process."""
-    return list(_transports)
-
-
 def _after_fork() -> None:
     """Close the child's copies of the parent's connections, even if the child never sends a request."""
-    for transport in all_transports():
+    for transport in list(transports):
         transport._local.get()
 
 

@@ -6,12 +6,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..errors import Unavailable
-
-if TYPE_CHECKING:
-    from .connections import Pool, Signal
+from .connections import Pool, Signal
 
 LONG_POLLS_MAX = 64
 SHORT_POLLS_MAX = 8

@@ -27,12 +27,7 @@ CRASH_REPORT_TIMEOUT = 60.0  # how long to retry the crash report; without it, t
 class Forwarded(Secret):
     """The access token that the worker last sent. A valid token file takes precedence, because it may be newer."""
 
-    def __init__(self) -> None:
-        self.latest: dict[str, str] = {}
-        super().__init__()
-
-    def follow(self, worker: dict[str, Any]) -> None:
-        self.latest, self.file = worker["headers"], worker.get("token_file")
+    latest: dict[str, str] = {}
 
     def headers(self) -> dict[str, str]:
         try:
@@ -78,7 +73,7 @@ class WatchedSession(threading.Thread):
             self.sent_at = time.monotonic()
         if worker["cluster"] != self.worker.get("cluster"):
             self.transport.settings.cluster.id = worker["cluster"]
-        self.secret.follow(worker)
+        self.secret.latest, self.secret.file = worker["headers"], worker.get("token_file")
         self.worker, self.awaiting_since = worker, None
 
     def send(self, **fields: Any) -> None:

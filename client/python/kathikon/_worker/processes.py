@@ -13,18 +13,16 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .. import errors
 from .._handler import trace
 from .._handler.attempt import Attempt
 from .._handler.outcome import Failed, Outcome, of_stop
+from .._producer.task import Task
 from .._transport.http1 import now
 from .._transport.streams import is_readable
 from .._watchdog.process import end_session
-
-if TYPE_CHECKING:
-    from .._producer.task import Task
 
 POLL_INTERVAL = 0.1  # seconds between checks that a child process is alive and that its job should continue
 STOP_TIME = 1.0  # seconds for a stopped handler's `finally` blocks, before its process is killed
@@ -63,17 +61,14 @@ class Processes:
                     self._end(child)
 
     def _take(self) -> Child:
-        while True:
-            try:
-                child = self._idle.pop()
-            except IndexError:
-                child = Child()
-                self.leaders.add(child.pid)
-                self._changed()
-                return child
-            if child.is_alive():
-                return child
-            self._end(child)
+        with suppress(IndexError):  # no process is idle
+            while not (child := self._idle.pop()).is_alive():
+                self._end(child)
+            return child
+        child = Child()
+        self.leaders.add(child.pid)
+        self._changed()
+        return child
 
     def _end(self, child: Child) -> None:
         child.end()
@@ -127,7 +122,7 @@ class Child:
 
     def run(self, task: Task[Any, Any, Any], attempt: Attempt, shared_connections: int) -> Outcome:
         root = logging.getLogger()
-        try:
+        with suppress(ConnectionError):  # the child has exited
             send(self._pipe, {"module": task.function.__module__, "job": attempt.facts(), "origin": attempt._origin, "span": trace.here(),
                               "log_level": root.level if root.handlers else None, "shared_connections": shared_connections})
             while message := self._next(attempt):
@@ -146,8 +141,6 @@ class Child:
                     break
                 else:
                     raise Failed(message["outcome"] and (message["outcome"][0], message["outcome"][1]), message["meant"])
-        except ConnectionError:
-            pass  # the child has exited
         code = self.end()
         if attempt._reason is not None:
             raise Failed(of_stop(attempt._reason), meant=True)
