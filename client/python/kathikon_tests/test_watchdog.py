@@ -14,9 +14,10 @@ import unittest
 from unittest import mock
 
 import kathikon
-from kathikon._base.settings import Settings
+from kathikon._base.settings import Settings, settings
 from kathikon._watchdog.process import Watchdog
 from kathikon._watchdog.supervisor import Supervisor
+from .test_tls import MAKE_CERTS
 from .test_transport import HANG, MadeUpNode
 
 JOBS = [{"id": "1", "token": "11", "cancel_requested": False}, {"id": "2", "token": "22", "cancel_requested": False}]
@@ -49,6 +50,20 @@ class LinkTest(unittest.TestCase):
         archive = shutil.make_archive(f"{directory}/app", "zip", os.path.dirname(kathikon.__path__[0]), "kathikon")
         done = subprocess.run([sys.executable, "-I", "-c", RESTARTS, archive, str(node.node)], capture_output=True, text=True, timeout=HANG)
         self.assertEqual(done.stdout, "2 jobs from a process\n" * 2, done.stderr)
+
+    def test_the_watchdog_finds_relative_tls_files_after_the_application_has_changed_its_directory(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        subprocess.run([MAKE_CERTS, directory, "ca"], check=True, capture_output=True)
+        with contextlib.chdir(directory):
+            used = settings("https://127.0.0.1:1", tls_ca="ca.crt", environment={})
+        link = Supervisor(used)
+
+        async def start_and_stop():
+            await link.receive()
+            link.close()
+        with mock.patch("kathikon._watchdog.supervisor.START_TIMEOUT", HANG):
+            asyncio.run(start_and_stop())
+        self.assertFalse(link._in_thread)
 
     def test_a_worker_that_stops_while_its_watchdog_starts_closes_both_pipes(self):
         link = Supervisor(Settings(()))

@@ -25,7 +25,6 @@ class Supervisor:
 
     def __init__(self, *pools: Settings) -> None:
         self._pools = pools
-        self._tls_files = [[file and os.path.abspath(file) for file in pool.files] if pool.tls else None for pool in pools]
         self._process: subprocess.Popen[bytes] | None = None
         self._in_thread = False  # no process can be started, so the watchdog runs in a thread
         self._to: asyncio.WriteTransport | None = None
@@ -76,8 +75,8 @@ class Supervisor:
         return await self._connect(open(ours, "wb", 0), open(ours_from, "rb", 0))
 
     async def _start_process(self) -> Any:
-        nodes = [[[node.host, node.port, node.tls] for node in pool.nodes] for pool in self._pools]
-        text = program(os.getpid(), list(zip(nodes, self._tls_files)))
+        clusters = [([[node.host, node.port, node.tls] for node in pool.nodes], pool.tls and pool.tls.paths) for pool in self._pools]
+        text = program(os.getpid(), clusters)
         self._process = subprocess.Popen(
             [sys.executable, "-I", "-S", "-c", COMMAND], bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             start_new_session=True, env={**os.environ, WATCHDOG_MARKER: "1"},
