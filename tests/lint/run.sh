@@ -302,18 +302,13 @@ golang() {
   return "$bad"
 }
 
-# Runs ESLint on the files listed on stdin, and on the JavaScript package's helper programs, which are stored as strings. Debian's
-# ESLint cannot parse today's JavaScript, so the linters are pinned npm packages.
+# Runs ESLint on the files listed on stdin. Debian's ESLint cannot parse today's JavaScript, so the linters are pinned npm packages.
 run_eslint() {
-  local names modules program eslint
+  local names modules
   names=$(cat)
   [ -n "$names" ] || return 0
   modules=$(tests/support/environment locked tests/lint/javascript)/node_modules || return 1
-  eslint=(env "NODE_PATH=$modules" "$modules/.bin/eslint" --max-warnings 0 -c tests/lint/javascript/eslint.config.cjs)
-  each "${eslint[@]}" <<<"$names" || return 1
-  while read -r program; do
-    sed '/String\.raw.$/d; /^.;$/d' "$program" | "${eslint[@]}" --global process --stdin --stdin-filename "$program" || return 1
-  done < <(grep '^client/javascript/lib/.*_program\.js$' <<<"$names")
+  each env "NODE_PATH=$modules" "$modules/.bin/eslint" --max-warnings 0 -c tests/lint/javascript/eslint.config.cjs <<<"$names"
 }
 javascript() {
   files -name '*.js' -o -name '*.[cm]js' | run_eslint

@@ -1,4 +1,4 @@
-// Loads this package's ES modules where the runtime cannot: in Jest, and in the watchdog's bundle. It supports only
+// Loads this package's ES modules where the runtime cannot: in Jest, and in the helpers' bundles. It supports only
 // the package's own forms of `import` and `export`, and no import cycles.
 "use strict";
 const {readFileSync} = require("node:fs");
@@ -24,7 +24,7 @@ function translate(name) {
   return `(importModule) => {"use strict"; ${body}\nreturn {${exported.join(", ")}};}`;
 }
 
-// Returns an `importModule` that evaluates each module once. The watchdog's bundle contains this function's text.
+// Returns an `importModule` that evaluates each module once. Each helper's bundle contains this function's text.
 function importer(functionOf, builtin) {
   const loaded = new Map();
   return function importModule(name) {

@@ -7,7 +7,7 @@ import {sleep} from "../base/sleep.js";
 import {payload} from "../base/typed.js";
 import {Stopped} from "../errors.js";
 import {clusterOf} from "../transport/routing.js";
-import {Checkpoint, clusterStore, saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
+import {Checkpoint, clusterStore, runStep, saveOptionsOf, stepOptionsOf} from "./checkpoint.js";
 import {isOrdinaryFailure, withoutRetry} from "./outcome.js";
 import {pageAt, paged} from "./results.js";
 import {Transaction, snoozeLoop} from "./transactions.js";
@@ -47,7 +47,6 @@ export class Lease {
     this.pool = pool;
     this.id = claimed.id;
     this.token = claimed.token;
-    this.batch = claimed.batch;
     this.leaseMs = claimed.lease_ms;
     this.since = this.until = 0; // when the job arrived, and when its lease ends; see leases.js
     this.ended = false; // the attempt has ended, or will never start
@@ -216,7 +215,7 @@ export class Lease {
       const value = await runningSteps.run([...(runningSteps.getStore() || []), step], async () => does());
       return {value, isCutShort: step.hasSeen && this.stopped !== earlierStop};
     };
-    return this.checkpoint.step(name, does, {awaitsCommit: this.transaction.isOpen && !external, isCleanup: Boolean(cleanup), watch});
+    return runStep(this.checkpoint, name, does, {awaitsCommit: this.transaction.isOpen && !external, isCleanup: Boolean(cleanup), watch});
   }
 
   async _save(value, options) {

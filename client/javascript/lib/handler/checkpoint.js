@@ -30,6 +30,25 @@ const isSteps = (value) => typeof value === "object" && !Array.isArray(value) &&
 export const stepOptionsOf = (options) => checkNames(options, ["external", "cleanup"], "step");
 export const saveOptionsOf = (options) => checkNames(options, ["external"], "saveCheckpoint");
 
+// Resolves to the step's saved result. If there is none, calls `does` and saves its result first. Either result has been
+// through JSON. With `awaitsCommit`, the result is saved only by commit(). watch() calls `does`, and resolves to {value, isCutShort}.
+export async function runStep(checkpoint, name, does, {awaitsCommit, isCleanup, watch = async () => ({value: await does()})} = {}) {
+  if (typeof does !== "function") throw new TypeError(`step ${String(name)}: the second argument must be a function`);
+  const saved = await checkpoint.beginStep(name, isCleanup);
+  if (saved) return roundTrip(saved.result, undefined, guard);
+  let ran, result;
+  try {
+    ran = await watch();
+    result = roundTrip(ran.value, mark);
+    if (!ran.isCutShort) await checkpoint.finishStep(name, result, awaitsCommit);
+    return roundTrip(result, undefined, guard);
+  } catch (error) {
+    const isUnsavable = ran && !ran.isCutShort && result === undefined; // the value is not JSON
+    await checkpoint.abandonStep(name, isUnsavable);
+    throw error;
+  }
+}
+
 // Returns the store of a leased job's checkpoint in the cluster.
 export function clusterStore(transport, lease) {
   const path = `/v1/jobs/${lease.id}/checkpoint`;
@@ -89,21 +108,6 @@ export class Checkpoint {
     });
   }
 
-  // Resolves to the step's saved result. If there is none, calls `does` and saves its result first. With
-  // `awaitsCommit`, the result is saved only by commit(). watch(does) resolves to {value, isCutShort}.
-  async step(name, does, {awaitsCommit, isCleanup, watch = async () => ({value: await does()})} = {}) {
-    if (typeof does !== "function") throw new TypeError(`step ${String(name)}: the second argument must be a function`);
-    const saved = await this.beginStep(name, isCleanup);
-    if (saved) return roundTrip(saved.result, undefined, guard);
-    try {
-      const {value, isCutShort} = await watch(does);
-      return roundTrip(isCutShort ? value : await this.finishStep(name, value, awaitsCommit), mark, guard);
-    } catch (error) {
-      this.abandonStep(name);
-      throw error;
-    }
-  }
-
   // Saves the value and the steps whose transaction has committed.
   commit() {
     return this._inTurn(async () => {
@@ -124,7 +128,7 @@ export class Checkpoint {
     for (const [name, isFinished] of this.names) if (isFinished) this.names.delete(name);
   }
 
-  // The three parts of step(), which a handler module calls from its thread or process.
+  // The three parts of runStep(), which a handler module calls from its thread or process.
 
   // Resolves to {result} if an earlier attempt has saved the step, and otherwise to null.
   async beginStep(name, isCleanup = false) {
@@ -144,22 +148,19 @@ export class Checkpoint {
     }
   }
 
-  // Saves the result and resolves to its JSON round trip, which is what a later attempt gets.
-  async finishStep(name, value, awaitsCommit = false) {
-    let result;
+  // Saves the result, which must have been through JSON.
+  async finishStep(name, result, awaitsCommit = false) {
     try {
-      result = roundTrip(value, mark);
       await this._inTurn(async () => {
-        const steps = {...(await this._readSteps()), [name]: roundTrip(result)};
+        const steps = {...(await this._readSteps()), [name]: result};
         encode(steps);
         const stored = await this._read(); // an external step must not save the value that waits for the commit
         if (!awaitsCommit) await this._writeSteps({...(isSteps(stored) && stored), [name]: result});
         if (awaitsCommit || this.pending) this.pending = {value: steps};
       });
       if (this.names.has(name)) this.names.set(name, true);
-      return result;
     } catch (error) {
-      if (result === undefined || error instanceof Invalid) this.hasUnsavable = true;
+      if (error instanceof Invalid) this.hasUnsavable = true;
       throw error;
     }
   }

@@ -12,9 +12,29 @@ import {watchdogProgram} from "./program.js";
 export const mark = "KTH_JS_SECOND";
 // BUN_BE_BUN makes a program from `bun build --compile` act as the runtime, so that its helpers do not run the application.
 const isCompiledByBun = Boolean(process.versions.bun) && String(process.argv[1]).startsWith("/$bunfs/");
-export const helperVariables = isCompiledByBun ? {[mark]: "bun", BUN_BE_BUN: "1"} : {[mark]: "1"};
+const helperVariables = isCompiledByBun ? {[mark]: "bun", BUN_BE_BUN: "1"} : {[mark]: "1"};
 const startTimeoutMs = 15000;
 const restartMs = 500; // delay before restarting the watchdog
+
+// Sends a message to a thread, or to a process unless it has disconnected.
+export const sendTo = (helper, message) => (helper.postMessage ? helper.postMessage(message) : helper.connected && helper.send(message, () => undefined));
+
+// Starts a helper process in a new session. It gets its program over IPC, so that `pkill -f kathikon` does not match its command line.
+export function startProcess(program, {execArgv, stdout, env}) {
+  const evaluate = process.versions.deno ? "eval" : "-e"; // under -e, Deno 2.9 cannot import a module
+  const child = spawn(process.execPath, [...execArgv, evaluate, 'process.once("message", (text) => eval(text))'], {
+    detached: true, stdio: ["ignore", stdout, "inherit", "ipc"], serialization: "advanced", env: {...process.env, ...env, ...helperVariables},
+  });
+  child.channel?.unref?.();
+  sendTo(child, program);
+  return child;
+}
+
+function startWatchdog(inThread) {
+  if (inThread) return new Thread(watchdogProgram, {eval: true, name: "kathikon watchdog", execArgv: []});
+  const inherited = networkOptions((process.env.NODE_OPTIONS || "").match(/(?:[^\s"]|"[^"]*")+/g) || []);
+  return startProcess(watchdogProgram, {execArgv: networkOptions(process.execArgv), stdout: "ignore", env: {NODE_OPTIONS: inherited.join(" ")}});
+}
 
 // Starts the watchdog of the pools, and restarts it if it exits. A message to or from a pool has the pool's index in
 // `pool`. If no process can be started, the watchdog runs in a thread. `ready` rejects if that fails too.
@@ -30,29 +50,10 @@ export class Supervisor {
 
   _start() {
     try {
-      this._listen(this.inThread ? this._startThread() : this._startProcess());
+      this._listen(startWatchdog(this.inThread));
     } catch (error) {
       this._restart(false, error.message);
     }
-  }
-
-  _startThread() {
-    const thread = new Thread(watchdogProgram, {eval: true, name: "kathikon watchdog", execArgv: []});
-    this.send = (fields) => thread.postMessage(fields);
-    return thread;
-  }
-
-  _startProcess() {
-    // Send the source over IPC, so that `pkill -f kathikon` does not match the command line.
-    const script = 'process.once("message", (text) => eval(text))';
-    const inherited = networkOptions((process.env.NODE_OPTIONS || "").match(/(?:[^\s"]|"[^"]*")+/g) || []);
-    const env = {...process.env, NODE_OPTIONS: inherited.join(" "), ...helperVariables};
-    const child = spawn(process.execPath, [...networkOptions(process.execArgv), "-e", script], {
-      detached: true, stdio: ["ignore", "ignore", "inherit", "ipc"], serialization: "advanced", env,
-    });
-    this.send = (fields) => child.connected && child.send(fields, () => undefined);
-    this.send(watchdogProgram);
-    return child;
   }
 
   _restart(wasReady, why) {
@@ -67,6 +68,7 @@ export class Supervisor {
   }
 
   _listen(one) {
+    this.send = (fields) => sendTo(one, fields);
     let ready = false;
     let hasEnded = false;
     const late = setTimeout(() => (one.kill ? one.kill("SIGKILL") : one.terminate()), startTimeoutMs);
@@ -90,7 +92,6 @@ export class Supervisor {
       ended(error.message);
     });
     one.unref();
-    one.channel?.unref?.();
   }
 
   // Brings a new watchdog up to date.
