@@ -374,14 +374,8 @@ export class Batch<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   readonly id: string;
   /** The id of the callback job, if the batch has one. The job exists only after the batch has finished. */
   readonly callbackId?: string;
-  enqueue<Name extends Names<Jobs>>(
-    worker: Name,
-    args?: Jobs[Name]["args"],
-    options?: Options & CallOptions,
-  ): Promise<Job<Jobs[Name]["result"]>>;
-  enqueue<Args, Result>(worker: DefinedJob<Args, Result>, args: Args, options?: Options & CallOptions): Promise<Job<Result>>;
-  enqueue(job: NewJob<Jobs>, options?: Options & CallOptions): Promise<Job>;
-  enqueueMany(jobs: Iterable<NewJob<Jobs>> | AsyncIterable<NewJob<Jobs>>, options?: CallOptions): Promise<Made>;
+  enqueue: Client<Jobs>["enqueue"];
+  enqueueMany: Client<Jobs>["enqueueMany"];
   /** Opens a nested batch, which counts as one member. It takes the same arguments as `Client.batch()`. */
   batch: Client<Jobs>["batch"];
   /** Closes the batch to new jobs. The batch finishes once all its members have finished. */

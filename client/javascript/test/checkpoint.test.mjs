@@ -193,7 +193,7 @@ test("a save in a transaction follows the commit, and a snooze that would lose i
 
 test("steps see a save that waits for the commit, and an external step neither commits nor loses to it", async (t) => {
   const {lease, job, requests} = await attemptOf(t, () => [200, {checkpoint: {old: 1}}]);
-  await lease.transact((next) => next(), async () => {
+  await lease.transaction.run(lease, (next) => next(), async () => {
     await job.saveCheckpoint({page: 2});
     assert.equal(await job.step("old", () => 3, {external: true}), 3);
   });
@@ -203,7 +203,7 @@ test("steps see a save that waits for the commit, and an external step neither c
 test("after a transaction, the checkpoint has only what was committed", async (t) => {
   for (const [error, expected] of [[null, {page: 2, row: 3}], [new Error("deadlock"), {page: 1}]]) {
     const {lease, job} = await attemptOf(t, () => [200, {checkpoint: {page: 1}}]);
-    await lease.transact((next) => next(), async () => {
+    await lease.transaction.run(lease, (next) => next(), async () => {
       await job.saveCheckpoint({page: 2});
       await job.step("row", () => 3);
       if (error) throw error;

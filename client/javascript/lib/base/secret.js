@@ -2,7 +2,6 @@
 import fs from "node:fs";
 import {Invalid} from "../errors.js";
 import {cleanSetting, variable} from "./text.js";
-import {addressOf} from "./typed.js";
 
 const tokenPattern = /^kth[!-~]{1,509}$/;
 
@@ -43,7 +42,3 @@ export function secretOf({token, tokenFile}, environment) {
   const inherited = variable("KATHIKON_USER_TOKEN", environment);
   return inherited ? {token: inherited, where: "KATHIKON_USER_TOKEN"} : {};
 }
-
-// Returns the error message for when the access token was not sent because the plain HTTP check failed.
-export const tokenWithheld = (node) =>
-  `${addressOf(node)} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;

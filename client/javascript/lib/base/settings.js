@@ -2,7 +2,6 @@
 import process from "node:process";
 import {Invalid} from "../errors.js";
 import {checkNames, wrongType} from "./options.js";
-import {safely} from "./safely.js";
 import {authHeader, secretOf} from "./secret.js";
 import {shared} from "./shared.js";
 import {cleanSetting, variable} from "./text.js";
@@ -27,7 +26,7 @@ export function parseUrl(text, port = clientPort + httpPortOffset) {
   if (parts.length === 0) throw new Invalid("the URL contains no node address", {field: "url"});
   return parts.map((part) => {
     const bare = !part.includes("://");
-    const url = safely(() => new URL(bare ? `http://${part}` : part), () => null);
+    const url = URL.parse(bare ? `http://${part}` : part);
     const tls = url?.protocol === "https:";
     if (!url || !(tls || url.protocol === "http:") || url.pathname !== "/" || url.search || url.username) {
       const shown = part.slice(part.lastIndexOf("@") + 1); // Keeps a password out of the message.

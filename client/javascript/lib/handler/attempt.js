@@ -123,11 +123,11 @@ export class Lease {
       this.pool.log(`kathikon: job ${this.id} (${this.claimed.worker}): step "${name}" did not run, because ${why}`, "warning");
       throw this.see(this.stopped);
     };
-    this.saved ||= new Checkpoint(clusterStore(this.pool.client.transport, this), admit, this._warn.bind(this));
+    this.saved ||= new Checkpoint(clusterStore(this.pool.client.transport, this), admit, this.warn.bind(this));
     return this.saved;
   }
 
-  _warn(/** @type {string} */ text, /** @type {unknown} */ error) {
+  warn(/** @type {string} */ text, /** @type {unknown} */ error) {
     this.pool.warn(`job ${this.id}: ${text}`, error, 0);
   }
 
@@ -224,11 +224,6 @@ export class Lease {
     this.transaction.hasUnmarkedSave = this.transaction.isOpen && external === undefined;
     // The job keeps its lease after the time limit, so the cluster does not stop a handler that only saves.
     if (this.isOverdue) throw this.see(this.stop("time limit"));
-  }
-
-  // Runs the handler inside the transaction hook.
-  transact(hook, handle) {
-    return this.transaction.run(hook, handle, {afterCommit: () => this.saved?.commit(), afterRollback: () => this.saved?.rollBack(), warn: this._warn.bind(this)});
   }
 
   // Throws Stopped after a handler has returned, if a stop has reached it, because its work may be incomplete. In a

@@ -10,7 +10,6 @@ const snoozeReasonBytes = 255;
 const rejected = "the cluster rejected the outcome";
 const delayMsMax = 315360000000; // the cluster's limit on a delay: 10 years
 
-const isDelay = (ms) => typeof ms === "number" && !Number.isNaN(ms);
 const isRetry = (error) => Boolean(error) && error.name === "Retry" && "afterMs" in error;
 const clamped = (ms) => Math.min(Math.max(0, Math.round(ms)), delayMsMax);
 
@@ -59,7 +58,7 @@ function classify(error, stopped, discardOn) {
   const name = error && error.name;
   if (stopped && (error === stopped || name === "AbortError")) return ofStop(stopped.message);
   if (name === "Ended") return ["fail", {reason: cut(error.message, reasonBytes)}];
-  if (name === "Snooze" && isDelay(Number(error.delayMs))) return ofSnooze(error);
+  if (name === "Snooze" && !Number.isNaN(Number(error.delayMs))) return ofSnooze(error);
   if (isRetry(error)) {
     const later = Number.isFinite(error.afterMs) ? {retry_in_ms: clamped(error.afterMs)} : {};
     return ["fail", {reason: withCauses(error.message || "Retry", error), ...later}];

@@ -5,31 +5,29 @@ export const snoozeLoop = "the job snoozed in a transaction, which rolled back i
   "pass {external: true} to saveCheckpoint() to save at once, or {external: false} if the rollback undoes the work";
 
 export class Transaction {
-  constructor() {
-    this.isOpen = false; // the handler has begun, and the hook has not committed
-    this.hasUnmarkedSave = false; // the latest save waits for a commit, and did not say so with the option `external`
-  }
+  isOpen = false; // the handler has begun, and the hook has not committed
+  hasUnmarkedSave = false; // the latest save waits for a commit, and did not say so with the option `external`
 
   /**
    * Calls hook(next), where next() runs the handler. A hook can call next() again after a rollback.
+   * @param {import("./attempt.js").Lease} lease
    * @param {(next: () => Promise<void>) => unknown} hook
    * @param {() => Promise<void>} handle
-   * @param {{afterCommit: () => Promise<void> | undefined, afterRollback: () => void, warn: (text: string, error: unknown) => void}} deferred
-   *   Saves or forgets what has waited. A failed save only warns, because it must not fail a job whose work is committed.
    */
-  async run(hook, handle, {afterCommit, afterRollback, warn}) {
+  async run(lease, hook, handle) {
     let hasSucceeded = false;
     try {
       await callHook(hook, async () => {
-        if (this.isOpen) afterRollback();
+        if (this.isOpen) lease.saved?.rollBack();
         [this.isOpen, this.hasUnmarkedSave, hasSucceeded] = [true, false, false];
         await handle();
         hasSucceeded = true;
       });
       if (hasSucceeded) this.isOpen = this.hasUnmarkedSave = false;
     } finally {
-      if (this.isOpen) afterRollback();
-      else await afterCommit()?.catch((error) => warn("its progress was committed but not saved, so a retry may repeat its work", error));
+      // A failed save only warns, because it must not fail a job whose work is committed.
+      if (this.isOpen) lease.saved?.rollBack();
+      else await lease.saved?.commit().catch((/** @type {unknown} */ error) => lease.warn("its progress was committed but not saved, so a retry may repeat its work", error));
     }
   }
 }

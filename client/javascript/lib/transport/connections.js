@@ -6,7 +6,6 @@
 // - stale: a pooled connection was closed, usually because it had been idle.
 // - wrongPort: the address names the node's other port.
 // - better: the endpoint that responded while this one was silent.
-import {tokenWithheld} from "../base/secret.js";
 import {httpPortOffset} from "../base/settings.js";
 import {sleep} from "../base/sleep.js";
 import {addressOf} from "../base/typed.js";
@@ -97,7 +96,8 @@ export class Endpoint {
     const reply = (await sleep(ms, signal, this.plainHttp)) || {sent: true, silent: true};
     if (reply.status) return null;
     const {sent, ...failure} = reply; // the caller's own request was not sent
-    return sent && !reply.stale ? {...failure, error: new KathikonError(tokenWithheld(this.node))} : failure;
+    const text = `${addressOf(this.node)} did not respond as a node over plain HTTP, so the access token was not sent; if it uses TLS, specify https://`;
+    return sent && !reply.stale ? {...failure, error: new KathikonError(text)} : failure;
   }
 
   // After a refused connection, returns a failure if the port in KATHIKON_NODES is really the HTTP port.
@@ -132,11 +132,10 @@ export class Endpoint {
   _exchange(request, {ms, uploadMs, watch, isBackground}, signal) {
     if (signal?.aborted) return {error: signal.reason};
     const text = encodeRequest(this.node, request);
+    const isReused = this.idle.length > 0;
     const connection = this.idle.pop() || this._connect();
-    const {isReused} = connection;
     return new Promise((resolve) => {
       const flags = {sent: false, silent: false, better: undefined};
-      let isOver = false;
       const leave = (better) => {
         Object.assign(flags, {silent: true, better});
         this.failedAddress = connection.socket.remoteAddress || connection.firstAddress || this.failedAddress;
@@ -145,10 +144,10 @@ export class Endpoint {
       let timer = setTimeout(leave, ms);
       const allow = (time) => {
         clearTimeout(timer);
-        if (!isOver) timer = setTimeout(leave, time);
+        timer = setTimeout(leave, time);
       };
       const stop = () => connection.close(new Error("ended"));
-      if (signal) signal.addEventListener("abort", stop);
+      signal?.addEventListener("abort", stop);
       const unwatch = watch?.(leave);
       connection.send(request.method, text, {
         onSending: () => {
@@ -157,10 +156,9 @@ export class Endpoint {
         },
         onData: () => allow(ms),
         onDone: (error, response) => {
-          isOver = true;
           clearTimeout(timer);
           unwatch?.();
-          if (signal) signal.removeEventListener("abort", stop);
+          signal?.removeEventListener("abort", stop);
           if (connection.isOpen && this.idle.push(connection) > idleMax) this.idle[0].close();
           resolve(error ? this._failureOf(error, isReused, flags) : this._replyOf(request, response, connection));
         },

@@ -1,4 +1,4 @@
-// HTTP/1.1 messages (RFC 9112). The package does not use node:http, which needs several times as much CPU time for a
+// HTTP/1.1 messages (RFC 9112). The package does not use node:http, which needs about twice as much CPU time for a
 // small request.
 import {Buffer} from "node:buffer";
 import {addressOf} from "../base/typed.js";

@@ -31,9 +31,15 @@ export class Nearest {
     this._survey(at, this.closing.signal).catch(() => (this.streak = 0)); // the client keeps its node
   }
 
-  // Looks in the background for another endpoint that invites this client, and reports it to `leader`.
-  search(home, leader) {
-    this._search(home, leader, this.closing.signal).catch(() => undefined); // the client stays at home
+  // Looks for another endpoint that invites this client, and reports it to `leader`.
+  async search(home, leader) {
+    const {signal} = this.closing;
+    for (const [at, endpoint] of this.endpoints.entries()) {
+      const ms = at === home ? Infinity : await this._time(endpoint, signal, invites);
+      if (ms === Infinity) continue;
+      leader.noteFound(at, ms, home, await this._time(this.endpoints[home], signal));
+      return;
+    }
   }
 
   close() {
@@ -50,15 +56,6 @@ export class Nearest {
     const best = Math.min(...times);
     // This process may have been busy during the first measurement.
     if (2 * best < own && 2 * best < (await this._time(current, signal))) this.move(at, times.indexOf(best));
-  }
-
-  async _search(home, leader, signal) {
-    for (const [at, endpoint] of this.endpoints.entries()) {
-      const ms = at === home ? Infinity : await this._time(endpoint, signal, invites);
-      if (ms === Infinity) continue;
-      leader.noteFound(at, ms, home, await this._time(this.endpoints[home], signal));
-      return;
-    }
   }
 
   // Returns a node's shortest response time on a separate connection, or Infinity if the node is not ready or its reply is not wanted.

@@ -10,7 +10,7 @@ export class Connection {
   // Starts to connect. `onData` is called whenever the node sends bytes, and `onClose` once when the connection ends.
   // `failedAddress` and `knowsCluster` select the host's addresses, as lookup() describes.
   constructor({host, port, tls: isSecure}, certificates, {onData, onClose, failedAddress, knowsCluster}) {
-    Object.assign(this, {onData, onClose, isOpen: true, isConnected: false, isReused: false, exchange: null, closed: new AbortController()});
+    Object.assign(this, {onData, onClose, isOpen: true, isConnected: false, exchange: null, closed: new AbortController()});
     // Try every address of a host name, even if the program has changed that default.
     const options = {host, port, autoSelectFamily: true, lookup: (...given) => lookup(...given, {signal: this.closed.signal, failedAddress, knowsCluster})};
     const servername = net.isIP(host) ? undefined : host;
@@ -72,7 +72,6 @@ export class Connection {
   _finish(isReusable) {
     const {onDone, parser} = this.exchange;
     this.exchange = null;
-    this.isReused = true;
     if (isReusable) this.socket.unref();
     else this.close();
     onDone(null, parser);

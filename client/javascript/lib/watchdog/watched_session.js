@@ -82,11 +82,9 @@ export class WatchedSession {
   }
 
   // Fails or releases a job, unless its lease has already ended.
-  async _finish(outcome, id, body) {
-    try {
-      await this._report("POST", `/v1/jobs/${id}/${outcome}`, body);
-    } catch (error) {
+  _finish(outcome, id, body) {
+    return this._report("POST", `/v1/jobs/${id}/${outcome}`, body).catch((error) => {
       if (!hasEnded(error)) throw error;
-    }
+    });
   }
 }

@@ -5,13 +5,11 @@ const openMax = 4;
 const numbersKept = 64; // the cluster remembers this many claim numbers of a session
 
 export class Claims {
-  constructor() {
-    this.open = []; // oldest first: {number, count, prefetch, isExtra}
-    this.last = 0; // the highest number so far
-    this.limit = 1; // of open claims; it grows while claims return jobs
-    this.isBacklog = false; // the latest response filled its claim
-    this.isPrefetchAmple = false;
-  }
+  open = []; // oldest first: {number, count, prefetch, isExtra}
+  last = 0; // the highest number so far
+  limit = 1; // of open claims; it grows while claims return jobs
+  isBacklog = false; // the latest response filled its claim
+  isPrefetchAmple = false;
 
   get reserved() {
     return this.open.reduce((sum, {count}) => sum + count, 0);

@@ -22,10 +22,8 @@ const isSame = (/** @type {Entry} */ one, /** @type {Entry} */ other) => one.han
   (one.handler instanceof URL || (one.place === other.place && one.queue === other.queue && one.origin !== other.origin)));
 
 export class Handlers {
-  constructor() {
-    /** @type {Map<string, Entry[]>} */ this.byName = new Map(); // newest first
-    /** @type {string | null} */ this.conflict = null; // the name of a task that has two different handlers
-  }
+  /** @type {Map<string, Entry[]>} */ byName = new Map(); // newest first
+  /** @type {string | null} */ conflict = null; // the name of a task that has two different handlers
 
   /** Adds a handler. It may replace one that has served jobs, as in hot reloading. */
   add(/** @type {string} */ name, /** @type {Entry} */ entry) {

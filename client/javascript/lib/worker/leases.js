@@ -16,12 +16,10 @@ const abandon = (/** @type {Lease} */ job, /** @type {"lost" | "expired"} */ why
 
 export class Leases {
   // The maps' keys are lease tokens.
-  constructor() {
-    /** @type {Map<string, Lease>} */ this.held = new Map();
-    /** @type {Map<string, {since: number, lastClaim: number}>} */ this.untracked = new Map(); // listed jobs that are not held
-    /** @type {Map<string, number>} */ this.unreported = new Map(); // when a job ended without a stored outcome
-    this.renewedAt = -Infinity; // when the latest successful heartbeat was sent
-  }
+  /** @type {Map<string, Lease>} */ held = new Map();
+  /** @type {Map<string, {since: number, lastClaim: number}>} */ untracked = new Map(); // listed jobs that are not held
+  /** @type {Map<string, number>} */ unreported = new Map(); // when a job ended without a stored outcome
+  renewedAt = -Infinity; // when the latest successful heartbeat was sent
 
   /** The jobs whose leases can still expire. */
   get expiring() {

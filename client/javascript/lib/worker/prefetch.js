@@ -67,10 +67,7 @@ export class Prefetch {
   }
 
   _watch() {
-    const check = () => {
-      this._releaseIfStale();
-      this._watch();
-    };
-    this.timer = this.leases.length > 0 ? setTimeout(check, Math.max(1, Math.ceil(this.leases[0].since + staleMs - now()))).unref() : null;
+    this._releaseIfStale();
+    this.timer = this.leases.length > 0 ? setTimeout(() => this._watch(), Math.max(1, Math.ceil(this.leases[0].since + staleMs - now()))).unref() : null;
   }
 }

@@ -56,7 +56,7 @@ export async function callHandler(worker, {handler, asProcess, discardOn}, args,
     }
   };
   const inTransaction = async () => {
-    await lease.transact((/** @type {Function} */ next) => worker.transaction(job, next), does)
+    await lease.transaction.run(lease, (/** @type {Function} */ next) => worker.transaction(job, next), does)
       .catch((/** @type {unknown} */ error) => (end.error ||= asError(error)));
     if (end.error) throw end.error;
   };
@@ -136,7 +136,7 @@ export class Slots {
     else if (stored?.state === "cancelled" && !end.outcome[1].confirm_cancel) this.ended(job, {outcome: ofStop("cancelled")});
     // The job stays held during the final-failure hook, so that a shutdown waits for it, and hooks that hang cannot pile up.
     if (task?.onDiscard && stored?.state === "discarded" && stored.outcome[0] === "fail") {
-      await (async () => runAs(held, task.onDiscard, job, end.error || new Error(stored.outcome[1].reason)))()
+      await Promise.try(runAs, held, task.onDiscard, job, end.error || new Error(stored.outcome[1].reason))
         .catch((failure) => pool.warn(`job ${held.id}: onDiscard failed`, failure, 0, "error"));
     }
     return pool.forget(held, Boolean(stored));
