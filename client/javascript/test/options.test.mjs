@@ -292,6 +292,18 @@ test("steps survive a failed attempt, in a function, a thread and a process", as
   }));
 });
 
+test("a handler module's job has its schedule and occurrence, in a thread and a process", async (t) => {
+  const {worker} = working(t, {queues: ["due"]});
+  const module = new URL("data:text/javascript,export default (args, job) => [job.schedule, job.occurrence instanceof Date].map(String)");
+  worker.handle("thread", module).handle("process", module, {process: true}).start();
+  for (const task of ["thread", "process"]) {
+    assert.deepEqual(await (await client.enqueue(task, {}, {queue: "due"})).result(soon), ["undefined", "false"]);
+    await client.schedule(task, "0 0 1 1 *", {worker: task, queue: "due"});
+    const {id} = await client.request("POST", `/v1/schedules/${task}/run`);
+    assert.deepEqual(await client.result(id, soon), [task, "true"]);
+  }
+});
+
 test("the cluster stores the options for groups and expiry, also in bulk and in schedules", async () => {
   const options = {queue: "nobody", group: "acme", groupLimit: 2, groupRate: {count: 5, periodMs: 1000}};
   const fields = {group: "acme", group_limit: 2, group_rate_count: 5, group_rate_period_ms: 1000};

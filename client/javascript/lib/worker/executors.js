@@ -67,8 +67,8 @@ class Executor {
 
   // Resolves to {value}, or to {dropped} with an explanation if the return value cannot be sent. Rejects if the handler
   // throws or its thread or process exits.
-  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta, progress}, {stopping, isLast}) {
-    const job = {id, worker, queue, attempt, maxAttempts, tags, batch, group, meta};
+  run(args, {id, worker, queue, attempt, maxAttempts, tags, batch, group, schedule, occurrence, meta, progress}, {stopping, isLast}) {
+    const job = {id, worker, queue, attempt, maxAttempts, tags, batch, group, schedule, occurrence, meta};
     const lease = shared.attempts.getStore();
     const {token, cluster, restartLimit, handlerSignal: signal} = lease;
     const {testNodes, testAddresses} = shared;
