@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import {Client} from "kathikon";
 import {recorded} from "kathikon/testing";
+import {clientOf, fakeNode} from "./fake_node.mjs";
 
 test("changes are recorded, but a count needs a node", () => recorded(async (jobs) => {
   const client = new Client();
@@ -30,3 +31,13 @@ test("a bulk action rejects arguments instead of ignoring them", () => recorded(
   await assert.rejects(new Client().deleteSchedule("report", {dryRun: true}), /dryRun/);
   assert.deepEqual(jobs.calls, []);
 }));
+
+test("a retried request has the same idempotency key, however its method is spelled", async (t) => {
+  for (const method of ["POST", "post"]) {
+    const node = await fakeNode(t, () => [node.requests.length === 1 ? 504 : 200, {}]);
+    await clientOf(t, [node]).request(method, "/v1/jobs", {worker: "w"});
+    const [first, retry] = node.requests.map(({headers}) => headers["idempotency-key"]);
+    assert.match(String(first), /^[0-9a-f]{32}$/, method);
+    assert.equal(retry, first);
+  }
+});
