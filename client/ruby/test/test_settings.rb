@@ -57,7 +57,7 @@ class SettingsTest < Minitest::Test
     end
     assert_match(/client port \+ 80/, assert_raises(Kathikon::Invalid) { of({ "KATHIKON_NODES" => "a:65500" }) }.message)
     assert_match(/such as 30s/, assert_raises(Kathikon::Invalid) { of({ "KATHIKON_TIMEOUT" => "30" }) }.message)
-    assert_match(/cannot read the TLS file: nowhere/, assert_raises(Kathikon::Invalid) { of(url: "https://a", tls_ca: "nowhere") }.message)
+    assert_match(%r{cannot read the TLS file: /.*nowhere}, assert_raises(Kathikon::Invalid) { of(url: "https://a", tls_ca: "nowhere") }.message)
   end
 
   def test_a_token_is_read_for_each_request_and_never_shown

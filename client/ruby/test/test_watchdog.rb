@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "kathikon/watchdog/process"
+require "kathikon/watchdog/supervisor"
 require "minitest/autorun"
 require "tmpdir"
 
@@ -84,6 +85,17 @@ class WatchdogTest < Minitest::Test
     Dir.mktmpdir do |directory|
       FileUtils.cp_r(File.expand_path("../lib", __dir__), directory)
       assert_equal '["pool", "ready"]', IO.popen([RbConfig.ruby, "-e", script, directory], &:read)
+    end
+  end
+
+  def test_it_finds_relative_tls_files_after_the_application_has_changed_its_directory
+    Dir.mktmpdir do |directory|
+      FileUtils.touch("#{directory}/ca.crt")
+      settings = Dir.chdir(directory) { Kathikon::Settings.new(url: "https://127.0.0.1:1", tls_ca: "ca.crt", environment: {}) }
+      supervisor = Kathikon::Supervisor.new([settings])
+      assert_equal %w[pool ready], supervisor.listen.keys
+    ensure
+      supervisor&.close
     end
   end
 

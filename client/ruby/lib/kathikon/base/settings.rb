@@ -32,6 +32,7 @@ module Kathikon
     def initialize(url: nil, timeout: nil, token: nil, token_file: nil, tls_ca: nil, tls_cert: nil, tls_key: nil, spool: nil, environment: ENV)
       variable = ->(name) { Text.variable("KATHIKON_#{name}", environment) }
       @tls = { authority: tls_ca || variable["TLS_CA"], certificate: tls_cert || variable["TLS_CERT"], key: tls_key || variable["TLS_KEY"] }
+             .transform_values { |path| path && File.expand_path(path) } # the working directory may change
       @named, @spool = !url.nil?, spool || variable["SPOOL"]
       @own_spool = @spool if spool || !@named
       url = url ? Text.setting("url", url) : variable["URL"]

@@ -43,9 +43,9 @@ module Kathikon
       raise OpenSSL::SSL::SSLError, "the server's certificate is for #{names.empty? ? "no host" : names}, but must name #{host} or node-N.kathikon"
     end
 
-    # `paths` is {authority:, certificate:, key:}.
+    # `paths` is {authority:, certificate:, key:}, with absolute paths.
     def initialize(paths)
-      @paths, @lock = paths.transform_values { |path| path && File.expand_path(path) }, Mutex.new
+      @paths, @lock = paths, Mutex.new
     end
 
     # Returns the context for a new connection. Raises an exception if the files have never been valid.

@@ -77,7 +77,7 @@ module Kathikon
     private
 
     def connection_of(settings)
-      files = %i[tls_ca tls_cert tls_key].zip(settings.tls.values.map { |file| file && File.expand_path(file) }).to_h
+      files = %i[tls_ca tls_cert tls_key].zip(settings.tls.values).to_h
       { url: settings.nodes.map { |node| "http#{"s" if node.tls}://#{node}" }.join(","), **files }
     end
 
