@@ -50,7 +50,7 @@ type Worker struct {
 	handlers     map[taskKey]handler
 	mistake      error // the latest invalid call of Handle
 	discardHooks map[taskKey]discardHook
-	tried        *sync.Map // maps the id of each job that Try has not completed to its *memoryStore
+	tried        *sync.Map // maps the id of each job that Try has not completed to its *checkpoint
 }
 
 type handler struct {
