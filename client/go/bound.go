@@ -118,7 +118,7 @@ func (c *Client) sharesAddress(other *Client) bool {
 // checkCluster returns an error if the job belongs to another cluster, because no worker would look
 // for it in this one. A test's recorder accepts every job.
 func (c *Client) checkCluster(job *NewJob) error {
-	if _, isRecorder := c.config.HTTP.(jobObserver); isRecorder || job == nil || job.client == nil || job.client.config.URL == c.config.URL {
+	if _, isRecorder := c.config.HTTP.(jobObserver); isRecorder || job.client == nil || job.client.config.URL == c.config.URL {
 		return nil
 	}
 	return invalid("client", "task %s belongs to the cluster at %s, not %s; use the task's client", job.Task, job.client.config.URL, c.config.URL)

@@ -15,8 +15,8 @@ type leases struct {
 }
 
 type lease struct {
-	job                          *Running
-	hasEnded, hasExpired, isLost bool
+	job              *Running
+	hasEnded, isLost bool // a lease that has expired also counts as lost
 }
 
 // action is "stop" with a reason, "release", "fail", or "resend" without a job.
@@ -50,8 +50,8 @@ func (l *leases) forget(token string, isStored bool, now time.Time) {
 func (l *leases) check(now time.Time) (actions []action) {
 	for _, one := range l.held {
 		limit := one.job.lease() + leaseMargin // a job that the latest heartbeat did not list is lost, or was leased after it
-		if !one.hasEnded && !one.hasExpired && !one.isLost && now.Sub(l.renewed) > limit && now.Sub(one.job.claimSent) > limit {
-			one.hasExpired, actions = true, append(actions, action{"stop", "expired", one.job})
+		if !one.hasEnded && !one.isLost && now.Sub(l.renewed) > limit && now.Sub(one.job.claimSent) > limit {
+			one.isLost, actions = true, append(actions, action{"stop", "expired", one.job})
 		}
 	}
 	return actions

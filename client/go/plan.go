@@ -14,7 +14,7 @@ const maxPools = 64
 
 // plan validates the worker and divides it into pools. A pool's plan is a copy of the worker with one
 // client, the queues that share its slots, and the number of those slots.
-func (w *Worker) plan(settings environment) (pools []*Worker, err error) {
+func (w *Worker) plan() (pools []*Worker, err error) {
 	queues := w.queues()
 	if err = w.validate(queues); err != nil {
 		return nil, err
@@ -42,7 +42,6 @@ func (w *Worker) plan(settings environment) (pools []*Worker, err error) {
 			plan := shared[client]
 			if plan == nil || isSeparate {
 				own := *w
-				own.environment = settings
 				own.client, own.Queues, own.Concurrency = client, nil, or(slots, w.Concurrency)
 				plan, pools = &own, append(pools, &own)
 			}

@@ -222,8 +222,8 @@ func (p *pool) declare(session string) error {
 		tasks = append(tasks, key.name)
 	}
 	identity := fields{"name": truncate(p.Name, 64), "host": truncate(host, 64), "pid": os.Getpid(), "tasks": tasks}
-	if p.environment.sessionMS != 0 {
-		identity["ttl_ms"] = p.environment.sessionMS
+	if p.engine.sessionMS != 0 {
+		identity["ttl_ms"] = p.engine.sessionMS
 	}
 	var response struct{ Tasks *int }
 	err := p.client.call(p.lifetime, request{method: http.MethodPut, path: "/v1/sessions/" + session, body: identity, process: processID}, &response)
@@ -274,7 +274,7 @@ func (p *pool) loseSession() {
 // between heartbeats is a third of the shortest lease, or of the session's lifetime.
 func (p *pool) heartbeat() error {
 	p.mu.Lock()
-	interval := shortest(maxHeartbeatInterval, p.environment.sessionLifetime()/3)
+	interval := shortest(maxHeartbeatInterval, time.Duration(or(p.engine.sessionMS, defaultSessionMS))*time.Millisecond/3)
 	for _, one := range p.leases.held {
 		interval = shortest(interval, one.job.lease()/3)
 	}

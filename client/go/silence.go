@@ -24,8 +24,6 @@ const (
 type node struct {
 	url     string
 	heardAt atomic.Int64 // the uptime at the node's latest response
-	mu      sync.Mutex
-	search  *search // nil unless the client is looking for a replacement
 }
 
 // search is a round of health checks, which all requests that wait for a node share.
@@ -80,12 +78,10 @@ func (c *Client) tryWatched(ctx context.Context, at int32, isLongPoll, mustStay 
 // findReplacement returns the index of a node that responds while the given node stays silent. If
 // there is none, it returns the given index.
 func (c *Client) findReplacement(at int32) int32 {
-	silent := c.nodes[at]
-	silent.mu.Lock()
-	silent.search = or(silent.search, &search{found: at})
-	shared := silent.search
-	silent.mu.Unlock()
+	entry, _ := c.rounds.LoadOrStore(at, &search{found: at})
+	silent, shared := c.nodes[at], entry.(*search)
 	shared.once.Do(func() {
+		defer c.rounds.Delete(at)
 		heardAt := silent.heardAt.Load()
 		found, err := firstSuccess(context.Background(), len(c.nodes), func(ctx context.Context, i int) (int32, error) {
 			index := (at + int32(i)) % int32(len(c.nodes))
@@ -97,9 +93,6 @@ func (c *Client) findReplacement(at int32) int32 {
 		if err == nil && silent.heardAt.Load() == heardAt {
 			shared.found = found
 		}
-		silent.mu.Lock()
-		defer silent.mu.Unlock()
-		silent.search = nil
 	})
 	return shared.found
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -135,13 +136,17 @@ func (i *Info) DecodeResult(value any) error {
 	return json.Unmarshal(i.Result, value)
 }
 
-// asMember returns a function that calls each without the marker of a dropped result, which
-// json.Unmarshal would decode into an empty struct.
-func asMember(each func(*Info) error) func(*Info) error {
-	return func(job *Info) error {
-		if cause, isDropped := dropped.Cause(job.Result); isDropped {
+// eachResult calls each for the jobs that the route at path lists.
+func (c *Client) eachResult(ctx context.Context, path string, each func(*Info) error) error {
+	last, err := eachPage(ctx, c.Request, path, url.Values{}, func(job *Info) error {
+		if cause, isDropped := dropped.Cause(job.Result); isDropped { // json.Unmarshal would decode the marker into an empty struct
 			job.Result, job.dropCause = nil, &cause
 		}
 		return each(job)
+	})
+	if err == nil && (last.Kind == "nothing" || last.Gone > 0) {
+		err = &Error{Kind: ErrResultsGone, Detail: fmt.Sprintf("missing upstream jobs: %d. They or their batch were removed, "+
+			"they are running again, or you may not inspect or claim from their queues", last.Gone)}
 	}
+	return err
 }

@@ -43,10 +43,9 @@ type Worker struct {
 	HealthFile string
 
 	client       *Client
-	bound        []*Client   // the clients of the bound tasks, in the order of their registration
-	optional     []string    // the queues that a pool serves only if its user may claim from them
-	exclusive    []string    // the queues that only one of several equivalent clients serves
-	environment  environment // of a running worker
+	bound        []*Client // the clients of the bound tasks, in the order of their registration
+	optional     []string  // the queues that a pool serves only if its user may claim from them
+	exclusive    []string  // the queues that only one of several equivalent clients serves
 	handlers     map[taskKey]handler
 	mistake      error // the latest invalid call of Handle
 	discardHooks map[taskKey]discardHook
