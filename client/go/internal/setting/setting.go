@@ -4,7 +4,6 @@ package setting
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -16,10 +15,6 @@ var (
 	typographicQuote = regexp.MustCompile(`[\x{AB}\x{BB}\x{2018}-\x{201F}\x{2039}\x{203A}\x{300C}-\x{300F}]`)
 	invisible        = regexp.MustCompile(`[\x{80}-\x{A0}\x{AD}\x{1680}\x{180E}\x{2000}-\x{200F}\x{2028}-\x{202F}\x{205F}-\x{206F}\x{3000}\x{FEFF}]`)
 )
-
-// Variable returns the setting in an environment variable, or "" if it is unset or blank. It fails as
-// [Clean] does.
-func Variable(name string) (string, error) { return Clean(name, os.Getenv(name)) }
 
 // Clean returns the text without a byte order mark, surrounding ASCII whitespace and one pair of
 // ASCII quotes. It fails if the text is not UTF-8, or if the result starts or ends with a typographic

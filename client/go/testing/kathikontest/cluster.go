@@ -38,16 +38,11 @@ func Cluster(t testing.TB, settings ...string) *Nodes {
 	sandbox := exec.Command(program, "sandbox", "--json", "--settings", strings.Join(settings, "\n"))
 	sandbox.Stderr = os.Stderr
 	output, err := sandbox.StdoutPipe()
-	nodes := &Nodes{t: t, responses: json.NewDecoder(output)}
-	if err == nil {
-		nodes.commands, err = sandbox.StdinPipe()
-	}
-	if err == nil {
-		err = sandbox.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
+	commands, err := sandbox.StdinPipe()
+	check(t, err)
+	check(t, sandbox.Start())
+	nodes := &Nodes{t: t, commands: commands, responses: json.NewDecoder(output)}
 	t.Cleanup(func() {
 		nodes.commands.Close()
 		_ = sandbox.Wait()

@@ -11,7 +11,7 @@ import (
 func (r *Recorder) Twice() *Recorder {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.isTwice = true
+	r.isTwice.Store(true)
 	r.deduplicate()
 	return r
 }
@@ -51,11 +51,8 @@ func (r *Recorder) add(job kathikon.Info) (outcome string) {
 }
 
 func (r *Recorder) try(ctx context.Context, worker *kathikon.Worker, job kathikon.Info) (any, error) {
-	r.mu.Lock()
-	isTwice := r.isTwice
-	r.mu.Unlock()
 	try := worker.Try
-	if isTwice {
+	if r.isTwice.Load() {
 		try = worker.TryTwice
 	}
 	result, err := try(ctx, job)

@@ -15,13 +15,19 @@ import (
 	"kathikon.example/kathikon.git/client/go/internal/setting"
 )
 
-// variable returns the setting in an environment variable, and fails the test if it is invalid.
-func variable(t testing.TB, name string) string {
+// check fails the test if there is an error.
+func check(t testing.TB, err error) {
 	t.Helper()
-	value, err := setting.Variable(name)
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// variable returns the setting in an environment variable, and fails the test if it is invalid.
+func variable(t testing.TB, name string) string {
+	t.Helper()
+	value, err := setting.Clean(name, os.Getenv(name))
+	check(t, err)
 	return value
 }
 
@@ -51,15 +57,10 @@ func Node(t testing.TB) string {
 	input, alive := io.Pipe()
 	node.Stdin = input
 	stderr, err := node.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err = exec.LookPath(program); err == nil {
-		err = node.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
+	_, err = exec.LookPath(program)
+	check(t, err)
+	check(t, node.Start())
 	t.Cleanup(func() {
 		alive.Close()
 		_ = node.Wait()
@@ -99,9 +100,7 @@ func SandboxOrNode(t testing.TB) string {
 	os.Unsetenv("KATHIKON_SPOOL")
 	direct := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Minute}
 	response, err := direct.Post(sandbox+"/reset", "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		t.Fatalf("cannot reset the sandbox: %s", response.Status)

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	kathikon "kathikon.example/kathikon.git/client/go"
@@ -20,11 +21,12 @@ type Recorder struct {
 	jobs     []kathikon.Info
 	enqueued []kathikon.NewJob
 	calls    []string
-	finished map[string]kathikon.Info // the jobs that have run, by id
-	batches  map[string]*batch        // by id
-	ids      map[string]bool          // the ids of the jobs, or nil while duplicates are recorded
-	failures []*kathikon.Error        // the errors of the next enqueues
-	isTwice  bool
+	batches  map[string]*batch // by id
+	ids      map[string]bool   // the ids of the jobs, or nil while duplicates are recorded
+	failures []*kathikon.Error // the errors of the next enqueues
+
+	isTwice  atomic.Bool
+	finished sync.Map // maps the id of each job that has run to its Info
 }
 
 // batch is a recorded batch, with the fields of the request that opened it.
@@ -43,9 +45,7 @@ func Recorded(t testing.TB) (*kathikon.Client, *Recorder) {
 	t.Helper()
 	recorder := &Recorder{}
 	client, err := kathikon.NewClient(kathikon.Config{URL: "http://recorded", HTTP: recorder})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return client, recorder
 }
 
@@ -187,21 +187,14 @@ func (r *Recorder) run(ctx context.Context, worker *kathikon.Worker, job kathiko
 			job.Result = dropped.Marker(cause)
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.finished == nil {
-		r.finished = map[string]kathikon.Info{}
-	}
-	r.finished[job.ID] = job
+	r.finished.Store(job.ID, job)
 	return err
 }
 
 // latest returns the job with its outcome, if it has run.
 func (r *Recorder) latest(job kathikon.Info) kathikon.Info {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if finished, hasRun := r.finished[job.ID]; hasRun {
-		return finished
+	if finished, hasRun := r.finished.Load(job.ID); hasRun {
+		return finished.(kathikon.Info)
 	}
 	return job
 }
