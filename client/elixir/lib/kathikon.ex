@@ -8,7 +8,6 @@ defmodule Kathikon do
   client's timeout expires. A failed call returns `{:error, %Kathikon.Error{}}`. To use a cluster
   other than the configured one, pass the option `client: Kathikon.Client.new(...)`.
   """
-  import Kathikon.Options, only: [client!: 2]
   alias Kathikon.{Batch, Checkpoint, Engine, Enqueue, Error, Job, JSON, Options}
   alias Kathikon.{Results, Routing, Settings, Signals, Subprocess, Transport, Waits}
 
@@ -69,8 +68,8 @@ defmodule Kathikon do
   """
   @spec insert(module() | String.t() | Job.t(), map() | keyword()) :: {:ok, Job.t()} | error()
   def insert(%Job{} = job, opts) do
-    client = given_client(opts, Job.option_names())
-    Enqueue.one(Job.put_options(job, Keyword.delete(opts, :client)), client)
+    {client, opts} = pop_client!(opts, Job.option_names())
+    Enqueue.one(Job.put_options(job, opts), client)
   end
 
   def insert(worker, args), do: insert(worker, args, [])
@@ -92,8 +91,7 @@ defmodule Kathikon do
   """
   @spec insert_all(Enumerable.t(), keyword()) :: {:ok, summary()} | error()
   def insert_all(jobs, opts \\ []) do
-    client = given_client(opts, Job.option_names() -- [:key, :id])
-    opts = Keyword.delete(opts, :client)
+    {client, opts} = pop_client!(opts, Job.option_names() -- [:key, :id])
     Enqueue.all(if(opts == [], do: jobs, else: Stream.map(jobs, &Job.put_options(&1, opts))), client)
   end
 
@@ -137,12 +135,9 @@ defmodule Kathikon do
   def result(job, opts \\ []), do: with({:ok, job} <- completed(job, opts), do: Results.read(job))
 
   defp completed(job, opts) do
-    with {:ok, fields} <- wait_until_finished(path(job), routed(opts, job), match?(%{outcome: :spooled}, job)),
+    with {:ok, fields} <- Waits.until_finished(path(job), routed(opts, job), match?(%{outcome: :spooled}, job)),
          do: Results.completed(Job.from_response(fields))
   end
-
-  defp wait_until_finished(path, opts, spooled),
-    do: Waits.until_finished(client!(opts, [:timeout]), path, opts[:timeout], spooled)
 
   # ---- Batches and schedules ----
 
@@ -209,7 +204,7 @@ defmodule Kathikon do
 
   def wait(batch, opts) do
     with {:ok, %{"state" => state} = found} when state not in ["succeeded", "failed"] <-
-           wait_until_finished("/v1/batches/#{batch}", opts, false) do
+           Waits.until_finished("/v1/batches/#{batch}", opts, false) do
       message = "batch #{batch} has not finished yet: #{found["completed"]} of #{found["members"]} jobs are completed"
       {:error, Error.new(:timeout, "#{message}; see `kathikon batch show #{batch}`")}
     end
@@ -224,7 +219,7 @@ defmodule Kathikon do
   `partial: true` to skip missing jobs instead.
   """
   @spec results(String.t(), keyword()) :: Enumerable.t()
-  def results(batch, opts \\ []), do: Results.members(client!(opts, [:partial]), batch, opts[:partial] == true)
+  def results(batch, opts \\ []), do: Results.outcomes("/v1/batches/#{batch}/results", opts)
 
   @doc """
   Returns a stream of a job's upstream results, in the same format as `results/2`. The upstream
@@ -238,8 +233,7 @@ defmodule Kathikon do
     Enum.map(jobs, &Results.outcome/1)
   end
 
-  def before(%Job{} = job, opts),
-    do: Results.before(client!(routed(opts, job), [:partial]), job.id, opts[:partial] == true)
+  def before(%Job{} = job, opts), do: Results.outcomes("/v1/jobs/#{job.id}/before", routed(opts, job))
 
   @doc """
   Creates or updates the named schedule, which enqueues `job` at the times given by a cron
@@ -256,9 +250,9 @@ defmodule Kathikon do
   """
   @spec schedule(String.t(), String.t(), Job.t(), keyword()) :: :ok | error()
   def schedule(name, cron, job, opts \\ []) do
-    own = [:zone, :missed, :skip_overlap]
-    client = Routing.for_insert!(job.worker, given_client(opts, own))
-    body = opts |> Keyword.take(own) |> Map.new() |> Map.merge(%{cron: cron, job: Job.later_body(job)})
+    {given, opts} = pop_client!(opts, [:zone, :missed, :skip_overlap])
+    client = Routing.for_insert!(job.worker, given)
+    body = Map.merge(Map.new(opts), %{cron: cron, job: Job.later_body(job)})
     done(Transport.call(client, "PUT", "/v1/schedules/" <> URI.encode_www_form(name), body))
   end
 
@@ -272,10 +266,10 @@ defmodule Kathikon do
   def request(method, path, body \\ nil, opts \\ []), do: call(opts, method, path, body)
 
   defp call(opts, method, path, body \\ nil),
-    do: Transport.request(client!(opts, [:query]), method, path, body, opts[:query])
+    do: Transport.request(Options.client!(opts, [:query]), method, path, body, opts[:query])
 
-  # Returns the client that a call names, or nil, after checking that its other options are in `known`.
-  defp given_client(opts, known), do: Options.validate!(opts, known ++ [:client])[:client]
+  # Returns the client that a call names, or nil, and its other options, which must be in `known`.
+  defp pop_client!(opts, known), do: opts |> Options.validate!(known ++ [:client]) |> Keyword.pop(:client)
 
   # Returns the options with the client of an existing job's cluster, unless they name a client.
   defp routed(opts, %Job{} = job) do

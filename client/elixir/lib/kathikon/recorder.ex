@@ -15,14 +15,20 @@ defmodule Kathikon.Recorder do
   # Calls the function with a new recorder, which receives all requests of this process and its tasks.
   @spec record((pid() -> result)) :: result when result: term()
   def record(function) do
-    {:ok, recorder} = Agent.start_link(fn -> %__MODULE__{} end)
-
-    try do
+    with_agent(%__MODULE__{}, fn recorder ->
       fake = &respond(recorder, &1, &2, &3)
       Context.bind(:transport, fake, fn -> Context.bind(:recorder, recorder, fn -> function.(recorder) end) end)
+    end)
+  end
+
+  defp with_agent(state, function) do
+    {:ok, agent} = Agent.start_link(fn -> state end)
+
+    try do
+      function.(agent)
     after
-      Process.unlink(recorder)
-      Agent.stop(recorder)
+      Process.unlink(agent)
+      Agent.stop(agent)
     end
   end
 
@@ -75,11 +81,8 @@ defmodule Kathikon.Recorder do
         {:ok, %{"missing" => [], "removed" => 0}}
 
       {"POST", ["", "v1", "batches", id, verb]} when is_map_key(batches, id) ->
-        update(
-          recorder,
-          &if(verb == "close", do: put_in(&1.batches[id]["state"], "closed"), else: cancel(batches[id], &1))
-        )
-
+        change = if verb == "close", do: &put_in(&1.batches[id]["state"], "closed"), else: &cancel(batches[id], &1)
+        update(recorder, change)
         {:ok, %{}}
 
       {"GET", ["", "v1", "batches", id]} when is_map_key(batches, id) ->
@@ -125,10 +128,8 @@ defmodule Kathikon.Recorder do
 
   # Runs each job that can run, and returns all jobs: first those that ran, in that order. `settings`
   # has the options of Kathikon.Testing.drain/2.
-  @spec drain(pid(), map()) :: [Job.t()]
-  def drain(recorder, settings), do: drain(recorder, settings, [])
-
-  defp drain(recorder, %{limit: limit} = settings, done) do
+  @spec drain(pid(), map(), [Job.t()]) :: [Job.t()]
+  def drain(recorder, %{limit: limit} = settings, done \\ []) do
     s = state(recorder)
     waiting = s.jobs |> Enum.reverse() |> Enum.uniq_by(& &1.id) |> Enum.reject(&is_map_key(s.ran, &1.id))
 
@@ -239,14 +240,9 @@ defmodule Kathikon.Recorder do
 
   # The agent represents the attempt, whose steps are forgotten when the agent stops.
   defp perform(job, upstream, around) do
-    {:ok, attempt} = Agent.start_link(fn -> nil end)
-    lease = %{batch: job.options[:batch], upstream: upstream, attempt: attempt, fake: Context.get(:transport)}
-
-    try do
+    with_agent(nil, fn attempt ->
+      lease = %{batch: job.options[:batch], upstream: upstream, attempt: attempt, fake: Context.get(:transport)}
       {Attempt.perform(job.worker, %{job | state: :executing, lease: lease}, around), Checkpoint.unsavable?(attempt)}
-    after
-      Process.unlink(attempt)
-      Agent.stop(attempt)
-    end
+    end)
   end
 end

@@ -6,8 +6,7 @@ defmodule Kathikon.Client do
   provide the settings. To use a second cluster, pass `client: Kathikon.Client.new(url: ...)` to
   each call, or give a `Kathikon.Worker` module the `:client` option.
   """
-  import Kathikon.Error, only: [new: 2]
-  alias Kathikon.{Options, Sandbox, Text}
+  alias Kathikon.{Error, Options, Sandbox, Text}
 
   @derive {Inspect, only: [:nodes, :timeout]}
   defstruct [:nodes, :timeout, :secret, :tls, :turns, :spool, :explicit, :owns_spool, :bound]
@@ -21,6 +20,7 @@ defmodule Kathikon.Client do
   # typical web servers.
   @timeout_ms 10_000
   @units %{"ms" => 1, "s" => 1000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000}
+  @duration "a number with a unit (ms, s, m, h or d), such as 30s"
   @settings [:url, :timeout, :token, :token_file, :tls_ca, :tls_cert, :tls_key, :spool]
   @variables Map.new([:nodes, :user_token | @settings], &{&1, ~c"KATHIKON_#{String.upcase("#{&1}")}"})
 
@@ -48,10 +48,10 @@ defmodule Kathikon.Client do
     owns_spool = turns or options[:spool] != nil
     options = Keyword.merge(Application.get_all_env(:kathikon), options)
     files = Map.new([:tls_ca, :tls_cert, :tls_key], &{&1, options[&1] || variable(&1)})
-    for {key, file} <- files, file && !File.regular?(file), do: raise(new(:invalid, "#{key}: file #{file} not found"))
+    for {key, file} <- files, file && !File.regular?(file), do: invalid!("#{key}: file #{file} not found")
     url = if options[:url], do: Text.setting!("url", options[:url]), else: variable(:url)
     nodes = if url, do: nodes(url, 7680), else: from_client_ports(variable(:nodes) || "127.0.0.1", files.tls_ca != nil)
-    if nodes == [], do: raise(new(:invalid, "the URL contains no node address"))
+    if nodes == [], do: invalid!("the URL contains no node address")
     timeout = timeout(options[:timeout] || variable(:timeout))
     spool = spool!(options[:spool], "spool") || spool!(variable(:spool), "KATHIKON_SPOOL")
 
@@ -87,6 +87,7 @@ defmodule Kathikon.Client do
   @spec option_names() :: [atom()]
   def option_names, do: @settings
 
+  defp invalid!(message), do: raise(Error.new(:invalid, message))
   defp variable(key), do: Text.variable!(List.to_string(@variables[key]))
 
   # Raises unless the directory is writable. Only the first success is checked, so that inserts
@@ -94,10 +95,7 @@ defmodule Kathikon.Client do
   defp spool!(directory, setting) do
     if directory && not Sandbox.active?() && not :persistent_term.get({:kathikon_spool, directory}, false) do
       unless match?({:ok, %{type: :directory, access: :read_write}}, File.stat(directory)),
-        do:
-          raise(
-            new(:invalid, "#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it")
-          )
+        do: invalid!("#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it")
 
       :persistent_term.put({:kathikon_spool, directory}, true)
     end
@@ -110,14 +108,8 @@ defmodule Kathikon.Client do
 
   defp timeout(text) do
     case Regex.run(~r/^\s*(\d+)(ms|s|m|h|d)\s*$/, text) do
-      [_, number, unit] ->
-        String.to_integer(number) * @units[unit]
-
-      nil ->
-        raise new(
-                :invalid,
-                "KATHIKON_TIMEOUT: expected a number with a unit (ms, s, m, h or d), such as 30s, not #{inspect(text)}"
-              )
+      [_, number, unit] -> String.to_integer(number) * @units[unit]
+      nil -> invalid!("KATHIKON_TIMEOUT: expected #{@duration}, not #{inspect(text)}")
     end
   end
 
@@ -131,7 +123,7 @@ defmodule Kathikon.Client do
       if uri.scheme not in ["http", "https"] or uri.host in [nil, ""] or uri.path not in [nil, "/"] or uri.userinfo do
         # Keeps a password out of the message.
         shown = part |> String.split("@") |> List.last()
-        raise new(:invalid, "#{shown} is not a valid node address (example: http://queue1:7680)")
+        invalid!("#{shown} is not a valid node address (example: http://queue1:7680)")
       end
 
       port = if bare and not (part =~ ~r/:\d+$/), do: default_port, else: uri.port
@@ -164,17 +156,17 @@ defmodule Kathikon.Client do
   def authorization(%{secret: nil}), do: []
 
   def authorization(%{secret: {:token, text}}),
-    do: bearer(without_name("token", text)) || raise(new(:invalid, "token is not a valid access token"))
+    do: bearer(without_name("token", text)) || invalid!("token is not a valid access token")
 
   def authorization(%{secret: {:file, file}}) do
     # Require a regular file, because a pipe could be read only once.
     bytes = with true <- File.regular?(file), {:ok, bytes} <- File.read(file), do: bytes, else: (_ -> "")
     text = without_name("#{file}", Text.setting!("#{file}", bytes))
-    found = bearer(text) || raise new(:invalid, "#{file} does not contain a valid access token")
+    found = bearer(text) || invalid!("#{file} does not contain a valid access token")
     if found != :persistent_term.get({__MODULE__, file}, nil), do: :persistent_term.put({__MODULE__, file}, found)
     found
   rescue
-    error in Kathikon.Error -> :persistent_term.get({__MODULE__, file}, nil) || reraise(error, __STACKTRACE__)
+    error in Error -> :persistent_term.get({__MODULE__, file}, nil) || reraise(error, __STACKTRACE__)
   end
 
   # Returns the value in NAME=token, as in a systemd or shell file. Returns any other text unchanged.

@@ -405,11 +405,7 @@ defmodule Kathikon.Job do
       max_attempts: fields["max_attempts"],
       priority: fields["priority"],
       tags: fields["tags"],
-      errors:
-        for(
-          one <- fields["errors"] || [],
-          do: %{at: time(one["at_ms"]), attempt: one["attempt"], reason: one["reason"]}
-        )
+      errors: Enum.map(fields["errors"] || [], &%{at: time(&1["at_ms"]), attempt: &1["attempt"], reason: &1["reason"]})
     }
 
     for {name, key} <- @time_keys, ms = fields[key], reduce: job, do: (job -> %{job | name => time(ms)})

@@ -104,13 +104,11 @@ defmodule Kathikon.JSONDecoder do
 
   # Code points above U+FFFF are escaped as surrogate pairs. A lone surrogate becomes U+FFFD.
   defp unescape(<<?u, hex::binary-4, rest::binary>>, found) do
-    {both, others} =
-      with(<<"\\u", low::binary-4, others::binary>> <- rest, do: {utf16(hex <> low), others}, else: (_ -> {nil, rest}))
-
-    cond do
-      char = utf16(hex) -> string(rest, [found | char])
-      both -> string(others, [found | both])
-      true -> string(rest, [found | "\uFFFD"])
+    with <<"\\u", low::binary-4, others::binary>> <- rest,
+         <<char::utf16>> <- Base.decode16!(hex <> low, case: :mixed) do
+      string(others, [found | <<char::utf8>>])
+    else
+      _ -> string(rest, [found | character(Base.decode16!(hex, case: :mixed))])
     end
   end
 
@@ -119,8 +117,6 @@ defmodule Kathikon.JSONDecoder do
 
   defp unescape(rest, _), do: syntax_error(rest)
 
-  defp utf16(hex) do
-    char = :unicode.characters_to_binary(Base.decode16!(hex, case: :mixed), {:utf16, :big})
-    if is_binary(char), do: char
-  end
+  defp character(<<char::utf16>>), do: <<char::utf8>>
+  defp character(_), do: "\uFFFD"
 end

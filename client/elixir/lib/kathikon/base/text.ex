@@ -5,12 +5,9 @@ defmodule Kathikon.Text do
   alias Kathikon.Error
 
   @whitespace ~c" \t\r\n\v\f"
-
-  defguardp is_typographic_quote(c) when c in [0xAB, 0xBB, 0x2039, 0x203A] or c in 0x2018..0x201F or c in 0x300C..0x300F
-
-  defguardp is_invisible(c)
-            when c in [0xAD, 0x1680, 0x180E, 0x3000, 0xFEFF] or c in 0x80..0xA0 or c in 0x2000..0x200F or
-                   c in 0x2028..0x202F or c in 0x205F..0x206F
+  @typographic_quotes Enum.concat([[0xAB, 0xBB, 0x2039, 0x203A], 0x2018..0x201F, 0x300C..0x300F])
+  @invisible [0xAD, 0x1680, 0x180E, 0x3000, 0xFEFF] ++
+               Enum.concat([0x80..0xA0, 0x2000..0x200F, 0x2028..0x202F, 0x205F..0x206F])
 
   # Returns the setting in an environment variable, or nil if it is unset or blank. Raises as setting!/2 does.
   @spec variable!(String.t()) :: String.t() | nil
@@ -32,23 +29,18 @@ defmodule Kathikon.Text do
   # quote or an invisible character.
   @spec setting!(String.t(), binary()) :: String.t()
   def setting!(name, bytes) do
-    with :ok <- check_encoding(bytes),
-         characters = bytes |> String.replace_prefix("\uFEFF", "") |> String.to_charlist() |> trim() |> strip_quotes(),
-         :ok <- check_edge("starts", List.first(characters)),
-         :ok <- check_edge("ends", List.last(characters)) do
-      List.to_string(characters)
-    else
-      why -> raise %{Error.new(:invalid, "#{name} #{why}") | field: name}
-    end
+    if String.contains?(bytes, <<0>>), do: reject(name, "contains a zero byte, as UTF-16 text does; save it as UTF-8")
+    if not String.valid?(bytes), do: reject(name, "is not valid UTF-8")
+    characters = bytes |> String.replace_prefix("\uFEFF", "") |> String.to_charlist() |> trim() |> strip_quotes()
+
+    for {edge, c} <- [starts: List.first(characters), ends: List.last(characters)],
+        kind = stray(c),
+        do: reject(name, "#{edge} with the #{kind} U+#{Base.encode16(<<c::16>>)}; remove it")
+
+    List.to_string(characters)
   end
 
-  defp check_encoding(bytes) do
-    cond do
-      String.contains?(bytes, <<0>>) -> "contains a zero byte, as UTF-16 text does; save it as UTF-8"
-      not String.valid?(bytes) -> "is not valid UTF-8"
-      true -> :ok
-    end
-  end
+  defp reject(name, why), do: raise(%{Error.new(:invalid, "#{name} #{why}") | field: name})
 
   defp trim(characters), do: characters |> trim_start() |> Enum.reverse() |> trim_start() |> Enum.reverse()
   defp trim_start(characters), do: Enum.drop_while(characters, &(&1 in @whitespace))
@@ -58,9 +50,7 @@ defmodule Kathikon.Text do
 
   defp strip_quotes(characters), do: characters
 
-  defp check_edge(edge, c) when is_typographic_quote(c), do: stray(edge, "typographic quote", c)
-  defp check_edge(edge, c) when is_invisible(c), do: stray(edge, "invisible character", c)
-  defp check_edge(_, _), do: :ok
-
-  defp stray(edge, kind, c), do: "#{edge} with the #{kind} U+#{Base.encode16(<<c::16>>)}; remove it"
+  defp stray(c) when c in @typographic_quotes, do: "typographic quote"
+  defp stray(c) when c in @invisible, do: "invisible character"
+  defp stray(_), do: nil
 end

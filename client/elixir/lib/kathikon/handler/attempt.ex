@@ -143,9 +143,9 @@ defmodule Kathikon.Attempt do
   defp conclude(s) do
     outcome =
       case {safe_outcome(s), s.stop} do
-        {_, :time_limit} -> Outcome.fail("time limit") |> discard_if_unsavable() |> with_backoff(s)
-        {{:complete, _} = completed, _} -> completed
-        {outcome, nil} -> outcome |> discard_if_unsavable() |> with_backoff(s)
+        {_, :time_limit} -> plan_retry(Outcome.fail("time limit"), s)
+        {{:fail, _} = failure, nil} -> plan_retry(failure, s)
+        {{verb, _} = outcome, stop} when verb == :complete or stop == nil -> outcome
         {_, :cancelled} -> Outcome.cancelled()
         {_, :shutdown} -> {:release, %{}}
         # The cluster rejects the release if a presumed loss was real.
@@ -173,18 +173,15 @@ defmodule Kathikon.Attempt do
   defp fallback({:stop, %{result: {:discard, _}}}), do: Outcome.fail("discarded", %{permanent: true})
   defp fallback(ending), do: Outcome.fail("the error cannot be formatted; its type is #{error_type(ending)}")
 
-  defp discard_if_unsavable({:fail, %{reason: reason}} = outcome),
-    do: if(Checkpoint.unsavable?(self()), do: {:fail, %{reason: reason, permanent: true}}, else: outcome)
-
-  defp discard_if_unsavable(outcome), do: outcome
-
-  defp with_backoff({:fail, fields}, %{module: module, job: job})
-       when not is_map_key(fields, :permanent) and not is_map_key(fields, :retry_in_ms) do
-    ms = function_exported?(module, :backoff, 1) && isolated(fn -> backoff_ms(module, job) end)
-    {:fail, if(ms, do: Map.put(fields, :retry_in_ms, ms), else: fields)}
+  # Makes a failure final after an unsavable step. Otherwise adds the module's backoff, unless the handler has decided.
+  defp plan_retry({:fail, fields} = failure, %{module: module, job: job}) do
+    cond do
+      Checkpoint.unsavable?(self()) -> {:fail, %{reason: fields.reason, permanent: true}}
+      fields[:permanent] || fields[:retry_in_ms] || not function_exported?(module, :backoff, 1) -> failure
+      ms = isolated(fn -> backoff_ms(module, job) end) -> {:fail, Map.put(fields, :retry_in_ms, ms)}
+      true -> failure
+    end
   end
-
-  defp with_backoff(outcome, _), do: outcome
 
   defp backoff_ms(module, job) do
     module.backoff(job.attempts + 1) |> Options.check!("backoff/1", "seconds", &is_number/1) |> Options.delay_ms()

@@ -47,12 +47,10 @@ defmodule Kathikon.Cancellation do
     Enum.any?(messages, &match?({:EXIT, ^attempt, _}, &1))
   end
 
-  defp lookup(job) do
-    with %{lease: %{attempt: attempt}} <- job,
-         [{_, stop}] <- Registry.lookup(Checkpoint, {:stopped, attempt}),
-         do: stop,
-         else: (_ -> nil)
-  end
+  defp lookup(%{lease: %{attempt: attempt}}),
+    do: with([{_, stop}] <- Registry.lookup(Checkpoint, {:stopped, attempt}), do: stop, else: ([] -> nil))
+
+  defp lookup(_), do: nil
 
   # Returns all reasons to stop so far.
   defp reasons(attempt) do

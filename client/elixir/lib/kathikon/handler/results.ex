@@ -2,26 +2,18 @@ defmodule Kathikon.Results do
   @moduledoc false
   # Streams job outcomes page by page, as %{id, worker, state, result, error} maps. The streams
   # raise Kathikon.Error if a request fails.
-  alias Kathikon.{Error, Job, Transport}
+  alias Kathikon.{Error, Job, Options, Transport}
 
-  def before(client, id, partial), do: outcomes(client, "/v1/jobs/#{id}/before", partial)
-  def members(client, batch, partial), do: outcomes(client, "/v1/batches/#{batch}/results", partial)
+  @missing "They were removed, are running again, or are in queues that you may not inspect or claim from; see `:partial`"
 
-  defp outcomes(client, path, partial) do
-    Stream.flat_map(pages(client, path, %{}), fn page ->
+  @spec outcomes(String.t(), keyword()) :: Enumerable.t()
+  def outcomes(path, options) do
+    Stream.flat_map(pages(Options.client!(options, [:partial]), path, %{}), fn page ->
       if page["kind"] == "nothing", do: gone("this job has no upstream results, or its batch was removed")
-      if page["cursor"] == nil, do: missing(page["gone"], partial)
+      is_incomplete = page["cursor"] == nil and page["gone"] > 0
+      if is_incomplete and options[:partial] != true, do: gone("missing jobs: #{page["gone"]}. #{@missing}")
       Enum.map(page["jobs"], &outcome(Job.from_response(&1)))
     end)
-  end
-
-  defp missing(count, partial) when count <= 0 or partial, do: :ok
-
-  defp missing(count, _) do
-    gone(
-      "missing jobs: #{count}. They were removed, are running again, or are in queues that you may not " <>
-        "inspect or claim from; see `:partial`"
-    )
   end
 
   defp gone(message), do: raise(Error.new(:gone, message))

@@ -54,8 +54,6 @@ defmodule Kathikon.Trace do
 
   # Ends the span. `error` is {type, message} for a failed attempt, and nil otherwise.
   @spec finish(span(), {String.t(), String.t()} | nil) :: term()
-  def finish(nil, _), do: nil
-
   def finish({_, span}, error) do
     if_loaded(fn ->
       with {type, message} <- error do

@@ -20,28 +20,26 @@ defmodule Kathikon.Batch do
     client = options[:client] || Client.default()
     if options[:then], do: Routing.for_insert!(options[:then].worker, client)
 
-    with {:ok, batch, key} <- open(client, options) do
-      batch = %{batch | client: client, positions: key && :ets.new(__MODULE__, [:public])}
-
+    with {:ok, batch} <- open(client, options) do
       try do
         Context.bind({:batch, batch.id}, %{batch | duplicates: duplicates}, fn -> fill.(batch.id) end)
       catch
         kind, error ->
-          abandon(client, batch)
+          abandon(batch)
           :erlang.raise(kind, error, __STACKTRACE__)
       else
-        {:error, _} = error -> with {:ok, _} <- abandon(client, batch), do: error
-        _ -> with {:ok, _} <- close(client, batch), do: {:ok, batch.id}
+        {:error, _} = error -> with {:ok, _} <- abandon(batch), do: error
+        _ -> with {:ok, _} <- close(batch), do: {:ok, batch.id}
       after
-        if key, do: :ets.delete(batch.positions)
+        if batch.positions, do: :ets.delete(batch.positions)
       end
     end
   end
 
   defp open(client, options) do
     key = options[:key] || next_key(filling(options[:outer]))
-    batch = %__MODULE__{id: if(key, do: Job.id_of_key(key), else: Job.new_id())}
-    body = options |> Keyword.take([:when, :if_failed, :note, :need, :outer]) |> Map.new() |> Map.put(:id, batch.id)
+    id = if key, do: Job.id_of_key(key), else: Job.new_id()
+    body = options |> Keyword.take([:when, :if_failed, :note, :need, :outer]) |> Map.new() |> Map.put(:id, id)
     body = if options[:then], do: Map.put(body, :job, Job.later_body(options[:then])), else: body
     body = Map.merge(body, membership(client, options[:outer]))
 
@@ -50,19 +48,22 @@ defmodule Kathikon.Batch do
         {:error, Error.new(:conflict, "batch #{id} was cancelled; use another key to run its jobs again")}
 
       {:ok, %{"id" => id, "state" => state}} ->
-        {:ok, %{batch | id: id, filled: key != nil and state != "open"}, key}
+        positions = key && :ets.new(__MODULE__, [:public])
+        {:ok, %__MODULE__{id: id, client: client, positions: positions, filled: key != nil and state != "open"}}
 
       {:error, _} = error ->
         error
     end
   end
 
-  defp close(_, %{filled: true}), do: {:ok, nil}
-  defp close(client, batch), do: Transport.call(client, "POST", "/v1/batches/#{batch.id}/close")
+  defp close(%{filled: true}), do: {:ok, nil}
+  defp close(batch), do: post(batch, :close)
 
   # A batch with a key stays open for the next attempt.
-  defp abandon(client, %{positions: nil, id: id}), do: Transport.call(client, "POST", "/v1/batches/#{id}/cancel")
-  defp abandon(_, _), do: {:ok, nil}
+  defp abandon(%{positions: nil} = batch), do: post(batch, :cancel)
+  defp abandon(_), do: {:ok, nil}
+
+  defp post(batch, verb, body \\ nil), do: Transport.call(batch.client, "POST", "/v1/batches/#{batch.id}/#{verb}", body)
 
   defp filling(id), do: id && Context.get({:batch, id})
 
@@ -110,19 +111,20 @@ defmodule Kathikon.Batch do
   @spec filled(Job.t()) :: %__MODULE__{} | nil
   def filled(job), do: with(%{filled: false} <- filling(job.options[:batch]), do: nil)
 
-  # Checks the jobs that are added to a closed batch. Raises if the batch lacks more of them than it
-  # has removed members, because `fill` may ignore a returned error.
-  @spec check_members!(%__MODULE__{}, [Job.t()]) :: :exists
-  def check_members!(batch, jobs) do
-    case Transport.call(batch.client, "POST", "/v1/batches/#{batch.id}/membership", %{jobs: Enum.map(jobs, & &1.id)}) do
-      {:ok, found} ->
-        for {job, at} <- Enum.with_index(jobs), do: check_member!(batch, job, at in found["missing"], found)
+  # Returns :exists if the jobs are added to a filled batch, and otherwise nil. Raises if the batch lacks more
+  # of them than it has removed members, because `fill` may ignore a returned error.
+  @spec check_refill!([Job.t()]) :: :exists | nil
+  def check_refill!(jobs) do
+    if batch = filled(hd(jobs)) do
+      case post(batch, :membership, %{jobs: Enum.map(jobs, & &1.id)}) do
+        {:ok, found} ->
+          for {job, at} <- Enum.with_index(jobs), do: check_member!(batch, job, at in found["missing"], found)
+          :exists
 
-      {:error, error} ->
-        raise error
+        {:error, error} ->
+          raise error
+      end
     end
-
-    :exists
   end
 
   defp check_member!(%{id: id, positions: table}, job, is_missing, %{"removed" => removed} = found) do
@@ -161,14 +163,11 @@ defmodule Kathikon.Batch do
   end
 
   # Raises if the job's batch rejects duplicates. The job `holder` has the job's unique key.
-  @spec check_duplicate!(Job.t(), String.t()) :: :ok
-  def check_duplicate!(%{options: %{batch: batch}} = job, holder) when batch != nil do
-    message = "#{Job.label(job)} of batch #{batch} is a duplicate, because job #{holder} holds its unique key"
-
-    if match?(%{duplicates: :error}, filling(batch)),
-      do: raise(%{Error.new(:conflict, message) | type: "duplicate", holder: holder, job: job}),
-      else: :ok
+  @spec check_duplicate!(Job.t(), String.t()) :: term()
+  def check_duplicate!(job, holder) do
+    with %{duplicates: :error, id: id} <- filling(job.options[:batch]) do
+      message = "#{Job.label(job)} of batch #{id} is a duplicate, because job #{holder} holds its unique key"
+      raise %{Error.new(:conflict, message) | type: "duplicate", holder: holder, job: job}
+    end
   end
-
-  def check_duplicate!(_, _), do: :ok
 end

@@ -12,7 +12,8 @@ defmodule Kathikon.Enqueue do
   def one(job, given) do
     client = Batch.client!(job, given)
     job = Batch.with_key(job)
-    with {:ok, job} <- insert(job, start_call(client)), do: {:ok, %{job | inserted_at: DateTime.utc_now()}}
+    result = Batch.check_refill!([job]) || Spool.request(client, [job], spool_names(client), &post(&1, job))
+    with {:ok, job} <- inserted(result, job), do: {:ok, %{job | inserted_at: DateTime.utc_now()}}
   end
 
   @spec all(Enumerable.t(), Client.t() | nil) :: {:ok, Kathikon.summary()} | {:error, Error.t()}
@@ -32,15 +33,11 @@ defmodule Kathikon.Enqueue do
     end
   end
 
-  # Returns what a call's requests to one cluster share.
-  defp start_call(client) do
-    has_spool =
-      client.spool && !Transport.fake() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client))
-
-    %{client: client, trace: Trace.current(), has_spool: has_spool}
+  # Returns the names for a request's spool files, or nil if the client has no spool or a test has turned it off.
+  defp spool_names(client) do
+    if client.spool && !Transport.fake() && match?({:ok, %{spool: spool}} when spool != nil, Sandbox.route(client)),
+      do: Spool.reserve_names()
   end
-
-  defp spool_names(call), do: if(call.has_spool, do: Spool.reserve_names())
 
   defp body(job, nil), do: Job.body(job)
   defp body(job, trace), do: Map.put(Job.body(job), :trace, trace)
@@ -52,41 +49,28 @@ defmodule Kathikon.Enqueue do
     end)
   end
 
-  defp check_refill(jobs), do: if(batch = Batch.filled(hd(jobs)), do: Batch.check_members!(batch, jobs))
-
   # ---- Single jobs ----
 
-  defp insert(job, call) do
-    case check_refill([job]) || Spool.request(call.client, [job], spool_names(call), &post(&1, job, call.trace)) do
-      :exists ->
-        {:ok, %{job | outcome: :exists}}
-
-      :spooled ->
-        {:ok, %{job | outcome: :spooled}}
-
-      {:ok, made} ->
-        {:ok, %{job | id: made["id"], state: Job.state(made["state"]), outcome: @outcomes[made["outcome"]]}}
-
-      {:error, error} ->
-        rejected(job, error)
-    end
+  defp post(client, job) do
+    body = Map.merge(body(job, Trace.current()), Batch.membership(client, job.options[:batch]))
+    Coalescer.enqueue(client, JSON.encode!(body, "job"), Batch.lease_header(client))
   end
 
-  defp rejected(job, %{type: "duplicate", holder: holder, member: member}) do
+  defp inserted(outcome, job) when outcome in [:exists, :spooled], do: {:ok, %{job | outcome: outcome}}
+
+  defp inserted({:ok, made}, job),
+    do: {:ok, %{job | id: made["id"], state: Job.state(made["state"]), outcome: @outcomes[made["outcome"]]}}
+
+  defp inserted({:error, %{type: "duplicate", holder: holder, member: member}}, job) do
     Batch.check_duplicate!(job, holder)
     {:ok, %{job | id: member || holder, outcome: :duplicate}}
   end
 
-  defp rejected(job, error), do: {:error, %{error | job: job}}
-
-  defp post(client, job, trace) do
-    body = Map.merge(body(job, trace), Batch.membership(client, job.options[:batch]))
-    Coalescer.enqueue(client, JSON.encode!(body, "job"), Batch.lease_header(client))
-  end
+  defp inserted({:error, error}, job), do: {:error, %{error | job: job}}
 
   # ---- Bulk requests ----
 
-  # Splits {job, encoded job} pairs into groups that can share a request, and returns each with its call.
+  # Splits {job, encoded job} pairs into groups that can share a request, and returns each with its client.
   defp requests(pairs, given) do
     kind = fn {job, _} -> {job.worker, job.options[:batch]} end
     clients = pairs |> Enum.uniq_by(kind) |> Map.new(&{kind.(&1), Batch.client!(elem(&1, 0), given)})
@@ -94,29 +78,25 @@ defmodule Kathikon.Enqueue do
     # The jobs of one cluster keep their order.
     for {_, same_cluster} <- Enum.group_by(pairs, &clients[kind.(&1)].nodes),
         [first | _] = same_client <- Enum.chunk_by(same_cluster, &%{clients[kind.(&1)] | bound: nil}),
-        call = start_call(clients[kind.(first)]),
         group <- Enum.chunk_by(same_client, &Batch.filled(elem(&1, 0))),
-        do: {group, call}
+        do: {group, clients[kind.(first)]}
   end
 
-  defp insert_group({group, call}, summary) do
+  defp insert_group({group, client}, summary) do
     {jobs, lines} = Enum.unzip(group)
-    names = spool_names(call)
-    options = [headers: Batch.lease_header(call.client)]
+    names = spool_names(client)
+    spool = &Spool.store(client, &1, names)
+    options = [headers: Batch.lease_header(client)]
     request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
+    # Ordered jobs must not overtake the jobs that this call has spooled.
+    must_follow = summary[:has_spooled_ordered] && ordered?(jobs)
 
-    case check_refill(jobs) || follow_spooled(jobs, summary, call, names) ||
-           Spool.request(call.client, jobs, names, request) do
+    case Batch.check_refill!(jobs) || (must_follow && spool.(jobs)) || Spool.request(client, jobs, names, request) do
       :exists -> {:ok, add(summary, :exists, length(jobs))}
       :spooled -> {:ok, add_spooled(summary, jobs)}
-      {:ok, response} -> handle_response(response, jobs, summary, call, names)
+      {:ok, response} -> handle_response(response, jobs, summary, spool)
       {:error, error} -> {:error, %{error | job: jobs}}
     end
-  end
-
-  # Ordered jobs must not overtake the jobs that this call has spooled.
-  defp follow_spooled(jobs, summary, call, names) do
-    if summary[:has_spooled_ordered] && ordered?(jobs), do: Spool.store(call.client, jobs, names)
   end
 
   defp ordered?(jobs), do: Enum.any?(jobs, & &1.options[:group_ordered])
@@ -126,30 +106,29 @@ defmodule Kathikon.Enqueue do
     if ordered?(jobs), do: Map.put(summary, :has_spooled_ordered, true), else: summary
   end
 
-  defp handle_response(response, jobs, summary, call, names) do
+  defp handle_response(response, jobs, summary, spool) do
     job_of = &Enum.at(jobs, &1["line"] - 1)
     summary = summary |> add(:new, response["new"]) |> add(:exists, response["exists"])
     summary = Enum.reduce(response["ids"] || [], summary, &put_id(&2, job_of.(&1).id, &1["id"]))
     errors = for problem <- response["errors"], do: {job_of.(problem), Error.from_response(problem["status"], problem)}
     {full, others} = Enum.split_with(errors, &(elem(&1, 1).reason == :full))
-    # The summary names the holder of each duplicate, even of a member.
-    handle_error = fn {job, error}, summary -> count(rejected(job, %{error | member: nil}), job, summary, jobs) end
+    full = Enum.map(full, &elem(&1, 0))
 
-    case if(full != [], do: Spool.store(call.client, Enum.map(full, &elem(&1, 0)), names)) do
-      nil -> reduce_ok(errors, summary, handle_error)
-      :spooled -> reduce_ok(others, add_spooled(summary, Enum.map(full, &elem(&1, 0))), handle_error)
+    case if(full != [], do: spool.(full)) do
+      nil -> reduce_ok(errors, summary, &rejected(&1, &2, jobs))
+      :spooled -> reduce_ok(others, add_spooled(summary, full), &rejected(&1, &2, jobs))
       {:error, error} -> {:error, %{error | job: jobs}}
     end
   end
 
-  # Adds the rejection of one job of a group to the summary.
-  defp count({:ok, %{outcome: :duplicate, id: holder}}, job, summary, _),
-    do: {:ok, put_in(summary.duplicates[job.id], holder)}
+  # Handles the rejection of one job of a group. The summary names the holder of each duplicate, even of a member.
+  defp rejected({job, %{type: "duplicate", holder: holder}}, summary, _) do
+    Batch.check_duplicate!(job, holder)
+    {:ok, put_in(summary.duplicates[job.id], holder)}
+  end
 
-  defp count({:error, %{reason: reason} = error}, _, _, group) when reason in [:unavailable, :unknown],
-    do: {:error, %{error | job: group}}
-
-  defp count({:error, error}, job, _, _), do: {:error, %{error | message: "#{Job.label(job)}: #{error.message}"}}
+  defp rejected({_, error}, _, group) when error.reason in [:unavailable, :unknown], do: {:error, %{error | job: group}}
+  defp rejected({job, error}, _, _), do: {:error, %{error | job: job, message: "#{Job.label(job)}: #{error.message}"}}
 
   defp add(summary, name, count), do: Map.update(summary, name, count, &(&1 + count))
 

@@ -78,14 +78,8 @@ defmodule Kathikon.Jobs do
   defp conditions(opts, default_states) do
     given = Options.check!(Keyword.take(opts, @filters), :filters, "each filter once", &(&1 == Keyword.new(&1)))
     {states, filters} = Keyword.pop(given, :states, default_states)
-
-    Options.check!(
-      states,
-      :states,
-      "some of #{inspect(@states)}",
-      &(match?([_ | _], &1) and Enum.uniq(&1) -- @states == [])
-    )
-
+    valid? = &(match?([_ | _], &1) and Enum.uniq(&1) -- @states == [])
+    Options.check!(states, :states, "some of #{inspect(@states)}", valid?)
     {Map.new(filters, &condition/1), Enum.filter(@states, &(&1 in states))}
   end
 

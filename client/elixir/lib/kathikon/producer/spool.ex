@@ -168,17 +168,15 @@ defmodule Kathikon.Spool do
     for <<bit::1 <- context>>, into: "", do: if(bit == 0, do: " ", else: "\t")
   end
 
-  defp check_space(directory),
-    do: if(nearly_full?(directory), do: {:error, "less than 10% of the file system is free"}, else: :ok)
-
   # OTP has no statvfs(), so this asks the stat program of coreutils or BusyBox for the free and total
   # numbers of blocks and inodes. Without that program, the spool can fill the file system.
-  defp nearly_full?(directory) do
+  defp check_space(directory) do
     {output, 0} = System.cmd("stat", ["-f", "-c", "%a %b %d %c", Path.expand(directory)], stderr_to_stdout: true)
-    numbers = output |> String.split() |> Enum.map(&String.to_integer/1)
-    numbers |> Enum.chunk_every(2) |> Enum.any?(fn [free, total] -> free < div(total, 10) end)
+    [free_blocks, blocks, free_inodes, inodes] = output |> String.split() |> Enum.map(&String.to_integer/1)
+    is_nearly_full = free_blocks < div(blocks, 10) or free_inodes < div(inodes, 10)
+    if is_nearly_full, do: {:error, "less than 10% of the file system is free"}, else: :ok
   rescue
-    _ -> false
+    _ -> :ok
   end
 
   defp name({ms, serial}, index), do: to_string(:io_lib.format("~13..0b-~16.16.0b.jobs", [ms, serial + index]))

@@ -112,25 +112,19 @@ defmodule Kathikon.Coalescer do
 
   defp replies(client, jobs, options) do
     case Transport.tracked_call(client, "POST", "/v1/jobs/enqueue", Transport.bulk_body(jobs), options) do
-      {{:ok, %{"jobs" => rows}}, maybe_done} when length(rows) == length(jobs) ->
-        Enum.map(rows, &reply(&1, maybe_done))
-
-      {{:error, %{reason: reason, status: 0}} = failure, _} when reason in [:unavailable, :unknown] ->
-        Stream.cycle([failure])
-
-      {{:error, :abandoned}, maybe_done} ->
-        Stream.cycle([{:resend, maybe_done}])
-
-      {{:error, %{status: status}}, maybe_done} when status in 400..499 ->
-        Stream.cycle([{:resend, maybe_done}])
-
-      _ ->
-        Stream.cycle([{:resend, true}])
+      {{:ok, %{"jobs" => rows}}, maybe_done} when length(rows) == length(jobs) -> Enum.map(rows, &reply(&1, maybe_done))
+      {result, maybe_done} -> Stream.cycle([failure(result, maybe_done)])
     end
   catch
     # Every caller needs a reply. A single request reports the problem in the caller's process.
     _, _ -> Stream.cycle([{:resend, true}])
   end
+
+  # Returns the reply to all callers of a failed request. `maybe_done` is true if the request may have stored jobs.
+  defp failure({:error, %{status: 0} = error}, _) when error.reason in [:unavailable, :unknown], do: {:error, error}
+  defp failure({:error, :abandoned}, maybe_done), do: {:resend, maybe_done}
+  defp failure({:error, %{status: status}}, maybe_done) when status in 400..499, do: {:resend, maybe_done}
+  defp failure(_, _), do: {:resend, true}
 
   defp reply(%{"status" => status}, maybe_done) when status in [503, 504], do: {:resend, maybe_done or status == 504}
   defp reply(%{"status" => status} = problem, _), do: {:error, Error.from_response(status, problem)}

@@ -39,9 +39,12 @@ defmodule Kathikon.Connector do
     end
   end
 
-  # Records that the address of an open connection does not serve requests.
-  @spec unresponsive(map(), Connections.conn()) :: term()
-  def unresponsive(node, {_, _, _, address}), do: put_failed(node, address)
+  # Records that one of the node's IP addresses does not serve requests.
+  @spec put_failed(map(), :inet.ip_address()) :: true
+  def put_failed(node, address) do
+    failed = Enum.uniq([address | Nodes.get({:failed, node}) || []])
+    Nodes.put({:failed, node}, Enum.take(failed, @failed_max))
+  end
 
   # Records that another cluster responded on the connection, and returns whether the node's host
   # really leads there. The connection's address may be outdated, so a lookup must have returned it
@@ -103,9 +106,4 @@ defmodule Kathikon.Connector do
   end
 
   defp family(address), do: if(tuple_size(address) == 4, do: :inet, else: :inet6)
-
-  defp put_failed(node, address) do
-    failed = Enum.uniq([address | Nodes.get({:failed, node}) || []])
-    Nodes.put({:failed, node}, Enum.take(failed, @failed_max))
-  end
 end

@@ -167,7 +167,9 @@ defmodule Kathikon.HTTP do
       {status, buffer} = status(buffer, read)
       {headers, buffer} = headers(buffer, read, %{}, @headers_max)
       {body, rest} = body(headers, buffer, read)
-      headers = if status == 421, do: confirm_cluster(headers, conn, call.node), else: headers
+      # The client must not switch to a cluster whose id may have come from an outdated address.
+      outdated = status == 421 and not Connector.confirm_rejection(call.node, conn, headers["kathikon-cluster"])
+      headers = if outdated, do: Map.delete(headers, "kathikon-cluster"), else: headers
       response = check_content_type(status, headers, body, call.target)
       from_node = elem(response, 0) == :ok
       if from_node, do: Nodes.put({:heard, call.node}, now())
@@ -189,17 +191,10 @@ defmodule Kathikon.HTTP do
     {message, sent} -> close(conn, {:error, message, sent})
   end
 
-  # Removes another cluster's id from the headers if it may have come from an outdated address, so that
-  # the client does not switch to that cluster.
-  defp confirm_cluster(headers, conn, node) do
-    {cluster, others} = Map.pop(headers, "kathikon-cluster")
-    if Connector.confirm_rejection(node, conn, cluster), do: headers, else: others
-  end
-
   # Steers later requests away from the connection's address. Each idle connection could cost another
   # timeout.
-  defp abandon(conn, call) do
-    Connector.unresponsive(call.node, conn)
+  defp abandon({_, _, _, address}, call) do
+    Connector.put_failed(call.node, address)
     Connections.clear(call.destination)
   end
 

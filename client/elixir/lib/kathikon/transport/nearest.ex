@@ -27,13 +27,8 @@ defmodule Kathikon.Nearest do
     if now >= due do
       ms = min(4 * ms, @every_ms)
       Nodes.put({:survey, nodes}, {now + ms, ms})
-
-      streak =
-        case Nodes.get({:streak, nodes}) do
-          {^node, count} -> count + 1
-          _ -> 1
-        end
-
+      {previous, count} = Nodes.get({:streak, nodes}) || {node, 0}
+      streak = if previous == node, do: count + 1, else: 1
       Nodes.put({:streak, nodes}, {node, streak})
       if streak <= @confirmations or rem(streak, @stride) == @confirmations, do: spawn(fn -> survey(client, node) end)
     end

@@ -23,6 +23,11 @@ defmodule Kathikon.Transport do
   # A node delays its response to a failed login.
   @login_advice "; the access token may be missing or wrong"
 
+  # The state of one call. `foreign` maps each node that belongs to another cluster to that cluster's id.
+  defstruct [:client, :method, :path, :body, :options, :wait_until, :until, :first, :timeout_at, :last_error] ++
+              [failed: 0, token: [], foreign: %{}] ++
+              [maybe_done: false, met_silence: false, upload: false, changed_token: false]
+
   def now, do: System.monotonic_time(:millisecond)
 
   # Returns the function that answers this process's requests in a test, or nil.
@@ -54,22 +59,9 @@ defmodule Kathikon.Transport do
       wait_until = now() + Keyword.get(options, :wait, 0)
       until = wait_until + (options[:timeout] || client.timeout)
       first = first(client.nodes)
-
-      # `foreign` maps each node that belongs to another cluster to that cluster's id.
-      %{client: client, method: method, path: path, body: body, options: options, wait_until: wait_until, until: until}
-      |> Map.merge(%{
-        first: first,
-        failed: 0,
-        met_silence: false,
-        upload: false,
-        maybe_done: options[:maybe_done] == true,
-        timeout_at: nil,
-        last_error: nil,
-        token: [],
-        changed_token: false,
-        foreign: %{}
-      })
-      |> try_on(Leader.start(client.nodes, first, now()))
+      call = %__MODULE__{client: client, method: method, path: path, body: body, options: options}
+      call = %{call | wait_until: wait_until, until: until, first: first, maybe_done: options[:maybe_done] == true}
+      try_on(call, Leader.start(client.nodes, first, now()))
     else
       {:error, _} = blocked -> {blocked, false}
       fake -> {fake.(method, path, body), false}
@@ -154,7 +146,7 @@ defmodule Kathikon.Transport do
         retry(call, node, "HTTP status 404 did not come from a node", true, 0)
 
       error.type == "cluster" ->
-        other_cluster(put_in(call.foreign[node], headers["kathikon-cluster"]), node, error)
+        retry(note_foreign(call, node, headers["kathikon-cluster"]), node, error.message, false, 0)
 
       true ->
         {{:error, error}, call.maybe_done}
@@ -195,21 +187,18 @@ defmodule Kathikon.Transport do
 
   defp decode(_, body), do: {:ok, body}
 
-  # Handles a node of another cluster. If every address names that same cluster, the cluster was
+  # Records a node of another cluster. If every address names that same cluster, the cluster was
   # restored from a backup or reinstalled, so the client continues with it.
-  defp other_cluster(%{client: %{nodes: nodes}, foreign: foreign} = call, node, error) do
-    cluster = foreign[node]
+  defp note_foreign(%{client: %{nodes: nodes}} = call, node, cluster) do
+    foreign = Map.put(call.foreign, node, cluster)
+    is_replaced = cluster != nil and Enum.all?(nodes, &(foreign[&1] == cluster))
 
-    if cluster && Enum.all?(nodes, &(foreign[&1] == cluster)) do
-      if Nodes.get({:cluster, nodes}) != cluster do
-        Nodes.put({:cluster, nodes}, cluster)
-        Logger.warning("kathikon: every address now belongs to cluster #{cluster}; continuing with that cluster")
-      end
-
-      retry(%{call | foreign: %{}}, node, error.message, false, 0)
-    else
-      retry(call, node, error.message, false, 0)
+    if is_replaced and Nodes.get({:cluster, nodes}) != cluster do
+      Nodes.put({:cluster, nodes}, cluster)
+      Logger.warning("kathikon: every address now belongs to cluster #{cluster}; continuing with that cluster")
     end
+
+    %{call | foreign: if(is_replaced, do: %{}, else: foreign)}
   end
 
   # Retries on the next node if time remains. The backoff and Retry-After apply only after every node

@@ -3,7 +3,7 @@ defmodule Kathikon.Waits do
   # Waits for a job or batch to finish. A long poll occupies a connection, so only some waits send long
   # polls, and the others take turns to send short polls. A turn is a key in a registry, which frees the
   # keys of a process that dies.
-  alias Kathikon.{Client, Error, Options, Transport}
+  alias Kathikon.{Error, Options, Transport}
   import Transport, only: [now: 0]
 
   @turns %{long: 64, short: 8}
@@ -12,11 +12,12 @@ defmodule Kathikon.Waits do
   @pause_ms 50
   @pause_ms_max 1000
 
-  # Returns the record at `path` once it has finished, or its current record after `timeout` seconds.
+  # Returns the record at `path` once it has finished, or its current record after the :timeout option.
   # A `spooled` job may not have reached the cluster yet.
-  @spec until_finished(Client.t(), String.t(), term(), boolean()) :: {:ok, map()} | {:error, Error.t()}
-  def until_finished(client, path, timeout, spooled) do
-    deadline = if timeout not in [nil, :infinity], do: now() + Options.ms!(timeout, :timeout)
+  @spec until_finished(String.t(), keyword(), boolean()) :: {:ok, map()} | {:error, Error.t()}
+  def until_finished(path, options, spooled) do
+    client = Options.client!(options, [:timeout])
+    deadline = if options[:timeout] not in [nil, :infinity], do: now() + Options.ms!(options[:timeout], :timeout)
     poll(%{client: client, path: path, deadline: deadline, spooled: spooled}, @pause_ms)
   end
 

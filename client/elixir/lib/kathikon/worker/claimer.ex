@@ -86,16 +86,9 @@ defmodule Kathikon.Claimer do
   # Returns a claim's jobs, and the time at which its last try was sent. If one job's payload makes the
   # response undecodable, the claim is repeated for payloads that can be decoded separately.
   defp fetch(client, body, options) do
-    Process.put(:sent, now())
-
-    post =
-      &Transport.call(
-        client,
-        "POST",
-        "/v1/jobs/claim",
-        body,
-        [query: &1, retry_if: fn -> Process.put(:sent, now()) end] ++ options
-      )
+    note_try = fn -> Process.put(:sent, now()) end
+    post = &Transport.call(client, "POST", "/v1/jobs/claim", body, [query: &1, retry_if: note_try] ++ options)
+    note_try.()
 
     case post.([]) do
       {:ok, %{"jobs" => jobs}} ->

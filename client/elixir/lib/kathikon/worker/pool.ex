@@ -397,21 +397,18 @@ defmodule Kathikon.Pool do
     end
   end
 
-  defp report(s, id, token, {verb, _} = outcome)
-       when verb in [:complete, :release] and not is_map_key(s.progress, token),
-       do: %{note_release(s, id, outcome) | reporter: Reporter.add(s.reporter, {id, token, outcome})}
+  defp report(s, id, token, {verb, _} = outcome) do
+    s = if verb == :release and stopping?(s), do: %{s | released: [id | s.released]}, else: s
 
-  defp report(s, id, token, outcome), do: report_alone(note_release(s, id, outcome), {id, token, outcome})
+    if verb in [:complete, :release] and not is_map_key(s.progress, token),
+      do: %{s | reporter: Reporter.add(s.reporter, {id, token, outcome})},
+      else: report_alone(s, {id, token, outcome})
+  end
 
   defp report_alone(%{client: client} = s, {id, token, outcome}) do
     {pool, {progress, s}} = {self(), pop_in(s.progress[token])}
     start(s, {:report, token}, fn -> Outcome.report(outcome, client, pool, id, token, progress) end)
   end
-
-  defp note_release(s, id, {:release, _}),
-    do: if(stopping?(s), do: %{s | released: [id | s.released]}, else: s)
-
-  defp note_release(s, _, _), do: s
 
   defp stopping?(s), do: Signals.announced?() or :atomics.get(s.stopping, 1) == 1
 

@@ -14,11 +14,8 @@ defmodule Kathikon.Signals do
   @copy_ms 250
 
   # Starts to watch for SIGTERM. The program's other signal handlers still run.
-  @spec watch() :: :ok
-  def watch do
-    _ = System.trap_signal(:sigterm, __MODULE__, &note_signal/0)
-    :ok
-  end
+  @spec watch() :: term()
+  def watch, do: System.trap_signal(:sigterm, __MODULE__, &note_signal/0)
 
   defp note_signal do
     under_npm? = System.get_env("npm_lifecycle_event") != nil

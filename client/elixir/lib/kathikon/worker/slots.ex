@@ -18,7 +18,7 @@ defmodule Kathikon.Slots do
     cond do
       why ->
         trouble = Trouble.warn(trouble, "cannot decode a job of task #{name}", why, 60_000, :error)
-        Trouble.pass_on(trouble, {:job, job.id}, "its worker cannot read it: #{why}")
+        Trouble.pass_on(trouble, job.id, "its worker cannot read it: #{why}")
 
       module = slots.workers[name] ->
         {:run, fn -> Attempt.run(module, job, around, trace) end, %{slots | free: slots.free - 1}}

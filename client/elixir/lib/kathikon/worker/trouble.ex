@@ -30,12 +30,12 @@ defmodule Kathikon.Trouble do
 
   # Returns the outcome for a job that this worker cannot run. During a deploy a newer worker may be
   # able to, so at first the job is snoozed without using an attempt.
-  @spec pass_on(t(), term(), String.t()) :: {Outcome.t(), t()}
-  def pass_on(t, subject, why) do
-    since = Map.get(t.first_seen, subject, now())
+  @spec pass_on(t(), String.t(), String.t()) :: {Outcome.t(), t()}
+  def pass_on(t, id, why) do
+    since = Map.get(t.first_seen, id, now())
     outcome = if now() < since + t.deploy_wait_ms, do: {:snooze, %{delay_ms: @pass_on_ms}}, else: Outcome.fail(why)
 
-    {outcome, %{t | first_seen: put_bounded(t.first_seen, subject, since)}}
+    {outcome, %{t | first_seen: put_bounded(t.first_seen, id, since)}}
   end
 
   defp put_bounded(map, key, value), do: Map.put(if(map_size(map) < @subjects_max, do: map, else: %{}), key, value)
