@@ -88,11 +88,11 @@ bool text_is_printable_utf8(struct slice text)
     size_t at = 0;
     while (at < text.size) {
         uint8_t lead = text.data[at];
-        if (lead < 0x80u) {
-            if (lead < 0x20u || lead == 0x7Fu) return false;
+        if (lead >= 0x20u && lead < 0x7Fu) {
             at++;
             continue;
         }
+        if (lead < 0x80u) return false;
         size_t size = text_utf8_char_size(slice_of(text.data + at, text.size - at));
         if (size == 0) return false;
         at += size;

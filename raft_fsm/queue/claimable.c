@@ -56,32 +56,49 @@ static struct bucket *insert(struct claimable *claimable, uint32_t at, uint32_t 
     return bucket;
 }
 
+/* Returns true if the highest priority in use is @priority. That is the common case, so the code
+ * that adds or removes a bucket is not inlined. */
+static bool is_top(const struct claimable *claimable, uint32_t priority)
+{
+    return claimable->count > 0 && claimable->bucket[claimable->count - 1].priority == priority;
+}
+
+__attribute__((noinline)) static struct bucket *find_or_insert(struct claimable *claimable,
+                                                               uint32_t priority)
+{
+    uint32_t at = lower_bound(claimable, priority);
+    bool exists = at < claimable->count && claimable->bucket[at].priority == priority;
+    return exists ? &claimable->bucket[at] : insert(claimable, at, priority);
+}
+
 void claimable_add(struct claimable *claimable, struct slot_links links, uint32_t priority,
                    bool due, uint32_t slot)
 {
-    uint32_t at = lower_bound(claimable, priority);
-    struct bucket *bucket = NULL;
-    if (at < claimable->count && claimable->bucket[at].priority == priority) {
-        bucket = &claimable->bucket[at];
-    } else {
-        bucket = insert(claimable, at, priority);
-    }
+    struct bucket *bucket = is_top(claimable, priority) ? &claimable->bucket[claimable->count - 1]
+                                                        : find_or_insert(claimable, priority);
     slot_list_append(due ? &bucket->due : &bucket->available, links, slot);
+}
+
+__attribute__((noinline)) static void remove_bucket(struct claimable *claimable, uint32_t at)
+{
+    struct bucket *bucket = &claimable->bucket[at];
+    claimable->count--;
+    memmove(bucket, bucket + 1, (claimable->count - at) * sizeof(*bucket));
+    if (claimable->count == 0 && claimable->capacity > CAPACITY_KEPT) claimable_release(claimable);
 }
 
 void claimable_remove(struct claimable *claimable, struct slot_links links, uint32_t priority,
                       bool due, uint32_t slot)
 {
-    uint32_t at = lower_bound(claimable, priority);
+    uint32_t at =
+        is_top(claimable, priority) ? claimable->count - 1 : lower_bound(claimable, priority);
     KTH_ASSERT(at < claimable->count);
     struct bucket *bucket = &claimable->bucket[at];
     KTH_ASSERT(bucket->priority == priority);
     slot_list_remove(due ? &bucket->due : &bucket->available, links, slot);
-    if (!slot_list_empty(&bucket->available) || !slot_list_empty(&bucket->due)) return;
-
-    claimable->count--;
-    memmove(bucket, bucket + 1, (claimable->count - at) * sizeof(*bucket));
-    if (claimable->count == 0 && claimable->capacity > CAPACITY_KEPT) claimable_release(claimable);
+    if (slot_list_empty(&bucket->available) && slot_list_empty(&bucket->due)) {
+        remove_bucket(claimable, at);
+    }
 }
 
 const struct bucket *claimable_top(const struct claimable *claimable)

@@ -155,7 +155,8 @@ static uint32_t probe_step(const struct hash_index *index, struct hash_probe *pr
     }
 }
 
-uint32_t hash_index_first(const struct hash_index *index, uint64_t hash, struct hash_probe *probe)
+__attribute__((flatten)) uint32_t hash_index_first(const struct hash_index *index, uint64_t hash,
+                                                   struct hash_probe *probe)
 {
     *probe = (struct hash_probe){
         .tag = hash_tag(hash),

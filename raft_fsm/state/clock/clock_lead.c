@@ -31,14 +31,6 @@ bool clock_lead_is_newer(const struct fsm *fsm, const struct job *job, struct sl
            clock_lead_after_call(fsm, options, fsm->core.wall_ms, 0);
 }
 
-bool job_is_converted(const struct job *job)
-{
-    /* The SQS API has no absolute times, and a waiting message needs its heap position. */
-    return job->state == KTH_JOB_SCHEDULED && job->available_ms > job->scheduled_ms &&
-           job->scheduled_ms != 0 && job->token == 0 && (job->flags & JOB_FLAG_WAITS) == 0 &&
-           !job_is_message(job);
-}
-
 uint64_t clock_lead_available_ms(const struct fsm *fsm, const struct job *job)
 {
     bool waits = job->state == KTH_JOB_SCHEDULED && job->scheduled_ms != 0 && job->token == 0;

@@ -6,6 +6,7 @@
 #ifndef KTH_RAFT_FSM_STATE_CLOCK_LEAD_H
 #define KTH_RAFT_FSM_STATE_CLOCK_LEAD_H
 
+#include "raft_fsm/state/message/messages.h"
 #include "raft_fsm/state/state.h"
 
 static inline bool clock_is_ahead(const struct fsm *fsm)
@@ -26,7 +27,13 @@ bool clock_lead_is_newer(const struct fsm *fsm, const struct job *job, struct sl
 
 /* Returns true if @job waits for a run time that was converted. Such a job also becomes due at the
  * current conversion of its requested time, which is earlier if the clock is less far ahead. */
-bool job_is_converted(const struct job *job);
+static inline bool job_is_converted(const struct job *job)
+{
+    /* The SQS API has no absolute times, and a waiting message needs its heap position. */
+    return job->state == KTH_JOB_SCHEDULED && job->available_ms > job->scheduled_ms &&
+           job->scheduled_ms != 0 && job->token == 0 && (job->flags & JOB_FLAG_WAITS) == 0 &&
+           !job_is_message(job);
+}
 
 /* Returns job->available_ms, or an earlier time if the clock is now less far ahead. */
 uint64_t clock_lead_available_ms(const struct fsm *fsm, const struct job *job);
