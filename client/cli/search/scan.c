@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -105,24 +106,32 @@ static bool take_page(struct scan *scan, struct slice body, struct position *pos
     return position_read(position, &page);
 }
 
-static enum kth_status scan_page(struct scan *scan, struct slice queue, struct position *position)
+/* Initializes @call with the query for @limit jobs of @queue. */
+static void query_init(const struct scan *scan, struct slice queue, struct slice cursor,
+                       uint32_t limit, struct call *call)
 {
-    struct call call;
     struct query_find query = {.search = scan->filter.by};
     query.search.queue = queue;
     query.search.state = scan->state;
     query.search.text = query_text(scan);
     if (scan->is_hidden) query.search.deep = false;
-    query.search.limit = scan->page_size;
-    query.search.cursor = slice_of(position->cursor, position->size);
-    client_query(scan->client, &call);
+    query.search.limit = limit;
+    query.search.cursor = cursor;
+    client_query(scan->client, call);
     if (needs_find(scan)) {
-        command_encode_query_find(&call.command, &query);
+        command_encode_query_find(&call->command, &query);
     } else {
-        command_encode_search(&call.command, QUERY_SEARCH, &query.search);
+        command_encode_search(&call->command, QUERY_SEARCH, &query.search);
     }
-    if (query.search.matches_label) command_match_labels(&call.command);
+    if (query.search.matches_label) command_match_labels(&call->command);
+}
+
+static enum kth_status scan_page(struct scan *scan, struct slice queue, struct position *position)
+{
+    struct call call;
+    query_init(scan, queue, slice_of(position->cursor, position->size), scan->page_size, &call);
     enum kth_status status = client_request(scan->client, &call);
+    if (position->size == 0 && !scan->is_hidden) lookahead_count(&scan->lookahead, &call);
     if (status == KTH_OK && !take_page(scan, call.body, position)) {
         status = client_fail_format(scan->client, "a search");
     }
@@ -165,9 +174,45 @@ static enum kth_status scan_queue(struct scan *scan, struct slice queue)
     return status;
 }
 
-static enum kth_status visit_queue(void *scan, const struct queue_row *queue)
+/* Probes the next queues of @page, if probes are due. Fails only if the cluster does not respond. */
+static enum kth_status look_ahead(struct scan *scan, struct queue_page page)
 {
-    return scan_queue(scan, queue->name);
+    uint32_t width = lookahead_open(&scan->lookahead);
+    struct call *probes = width > 0 ? calloc(width, sizeof *probes) : NULL;
+    if (probes == NULL) return KTH_OK;
+    uint32_t indexes[LOOKAHEAD_QUEUES_MAX];
+    size_t count = 0;
+    struct queue_row queue;
+    scan->is_hidden = false;
+    for (uint32_t i = 0; i < width && queue_page_next(&page, &queue); i++) {
+        if (queue.counts[scan->state] > LOOKAHEAD_JOBS_MAX) continue;
+        query_init(scan, queue.name, slice_of(NULL, 0), 1, &probes[count]);
+        indexes[count++] = i;
+    }
+    client_run_all(scan->client, probes, count, client_deadline_ms(scan->client, 0));
+    enum kth_status status = KTH_OK;
+    for (size_t i = 0; i < count; i++) {
+        lookahead_record(&scan->lookahead, indexes[i], &probes[i]);
+        if (probes[i].status == KTH_ERR_TIMEOUT || probes[i].status == KTH_ERR_UNAVAILABLE) {
+            status = client_fail(scan->client, probes[i].status, "%s", probes[i].message);
+        }
+        call_release(&probes[i]);
+    }
+    free(probes);
+    return status;
+}
+
+static enum kth_status scan_queues(void *context, struct queue_page *page)
+{
+    struct scan *scan = context;
+    struct queue_row queue;
+    enum kth_status status;
+    lookahead_close(&scan->lookahead);
+    while ((status = look_ahead(scan, *page)) == KTH_OK && queue_page_next(page, &queue)) {
+        if (!lookahead_skips(&scan->lookahead)) status = scan_queue(scan, queue.name);
+        if (status != KTH_OK) break;
+    }
+    return status;
 }
 
 enum kth_status scan_state(struct scan *scan, uint8_t state)
@@ -175,8 +220,9 @@ enum kth_status scan_state(struct scan *scan, uint8_t state)
     const struct slice queue = scan->filter.by.queue;
     if ((scan->filter.states >> state & 1) == 0) return KTH_OK;
     scan->state = state;
-    enum kth_status status = queue.size > 0 ? scan_queue(scan, queue)
-                                            : queue_walk(scan->client, state, visit_queue, scan);
+    enum kth_status status = queue.size > 0
+                                 ? scan_queue(scan, queue)
+                                 : queue_walk_pages(scan->client, state, scan_queues, scan);
     if (shows_progress(scan)) (void)fputs("\r\033[K", stderr);
     return status;
 }

@@ -7,6 +7,7 @@
 #define KTH_CLIENT_CLI_SEARCH_SCAN_H
 
 #include "client/cli/search/filter.h"
+#include "rpc/client/bulk/lookahead.h"
 
 struct scan {
     struct kth_client *client;
@@ -24,6 +25,7 @@ struct scan {
     uint8_t state;
     bool is_hidden; /* The cluster does not search the current queue for a text. */
     bool has_warned;
+    struct lookahead lookahead;
 };
 
 /* Visits the matches in @state, unless the filter excludes that state. On failure, returns the status

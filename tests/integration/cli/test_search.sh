@@ -174,6 +174,47 @@ add 'range(1001) | {worker: "spread", queue: "spread\(.)"}'
 gives 1001 .matched cancel --task spread --dry-run
 passed 'an action covers more than one page of queues'
 
+entries() {
+  curl -sSf "http://${node_http[node]}/metrics?brief=true" | awk '$1 == "kathikon_batches_total" { print $2 }'
+}
+
+# Fails unless the command takes fewer log entries than half of the queues.
+is_cheap() { # COMMAND...
+  local before used
+  before=$(entries)
+  "$@"
+  used=$(($(entries) - before))
+  [ "$used" -lt 500 ] || fail "$* took $used log entries"
+}
+
+http_lists() { # EXPECTED QUERY
+  local actual
+  actual=$(curl -sSf -H 'Accept: application/x-ndjson' "http://${node_http[node]}/v1/jobs?$2" | jq -sr 'map(.queue) | sort | join(" ")')
+  [ "$actual" = "$1" ] || fail "$2 listed '$actual' instead of '$1'"
+}
+
+http_cancels() { # EXPECTED FILTER
+  local body="{\"where\": $2}" count=0 reply
+  for _ in {1..100}; do
+    reply=$(post jobs/cancel "$body") || fail "cannot cancel $2"
+    count=$((count + $(jq .done <<<"$reply"))) body=$(jq -c 'select(.more) | {next}' <<<"$reply")
+    [ -n "$body" ] || break
+  done
+  [ "$count" = "$1" ] || fail "$2 cancelled $count jobs instead of $1"
+}
+
+# The matches are in neighboring queues, twice in one queue, behind many other jobs, and on the second page of queues.
+rare='spread0 spread400 spread401 spread401 spread600 spread777 spread998 spread999'
+add 'range(300) | {worker: "spread", queue: "spread600"}'
+add "(\"$rare\" | split(\" \")[]) as \$queue | (\"cli\", \"http\") | {worker: \"rare\", queue: \$queue, tags: [.], args: \"needle-\(.)\"}"
+is_cheap gives "$rare" '[.jobs[].queue] | sort[]' search --text needle-cli
+is_cheap http_lists "$rare" 'state=available&tag=http'
+is_cheap http_lists "$rare" 'state=available&text=NEEDLE-http&any_case=true'
+is_cheap gives 8 .cancelled cancel --tag cli --yes
+is_cheap http_cancels 8 '{"tag": "http", "states": ["scheduled", "available"]}'
+gives 1301 .matched cancel --task spread --dry-run
+passed 'a selection of a few jobs shares its log entries among the queues without a match'
+
 KATHIKON_TOKEN=$(kathikon user set admin cluster 2>said) && export KATHIKON_TOKEN
 quietly kathikon user set anonymous none
 viewer=$(kathikon user set viewer inspect:video 2>said)
