@@ -304,6 +304,15 @@ test("a handler module's job has its schedule and occurrence, in a thread and a 
   }
 });
 
+test("a handler's process inherits the option that forbids eval(), and still runs", async (t) => {
+  process.execArgv.push("--disallow-code-generation-from-strings");
+  t.after(() => process.execArgv.pop());
+  const {worker} = working(t, {queues: ["hardened"]});
+  const module = new URL("data:text/javascript,export default () => { try { return eval('1'); } catch (error) { return error.name; } }");
+  worker.handle("process", module, {process: true}).start();
+  assert.equal(await (await client.enqueue("process", {}, {queue: "hardened", ...once1})).result(soon), "EvalError");
+});
+
 test("the cluster stores the options for groups and expiry, also in bulk and in schedules", async () => {
   const options = {queue: "nobody", group: "acme", groupLimit: 2, groupRate: {count: 5, periodMs: 1000}};
   const fields = {group: "acme", group_limit: 2, group_rate_count: 5, group_rate_period_ms: 1000};

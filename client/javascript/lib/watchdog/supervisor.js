@@ -19,21 +19,24 @@ const restartMs = 500; // delay before restarting the watchdog
 // Sends a message to a thread, or to a process unless it has disconnected.
 export const sendTo = (helper, message) => (helper.postMessage ? helper.postMessage(message) : helper.connected && helper.send(message, () => undefined));
 
-// Starts a helper process in a new session. It gets its program over IPC, so that `pkill -f kathikon` does not match its command line.
+// Starts a helper process in a new session.
 export function startProcess(program, {execArgv, stdout, env}) {
   const evaluate = process.versions.deno ? "eval" : "-e"; // under -e, Deno 2.9 cannot import a module
-  const child = spawn(process.execPath, [...execArgv, evaluate, 'process.once("message", (text) => eval(text))'], {
+  const child = spawn(process.execPath, [...execArgv, evaluate, program], {
     detached: true, stdio: ["ignore", stdout, "inherit", "ipc"], serialization: "advanced", env: {...process.env, ...env, ...helperVariables},
   });
   child.channel?.unref?.();
-  sendTo(child, program);
   return child;
 }
 
 function startWatchdog(inThread) {
   if (inThread) return new Thread(watchdogProgram, {eval: true, name: "kathikon watchdog", execArgv: []});
   const inherited = networkOptions((process.env.NODE_OPTIONS || "").match(/(?:[^\s"]|"[^"]*")+/g) || []);
-  return startProcess(watchdogProgram, {execArgv: networkOptions(process.execArgv), stdout: "ignore", env: {NODE_OPTIONS: inherited.join(" ")}});
+  // The program is sent over IPC, so that `pkill -f kathikon` does not match the command line.
+  const receiver = 'process.once("message", (text) => eval(text))';
+  const child = startProcess(receiver, {execArgv: networkOptions(process.execArgv), stdout: "ignore", env: {NODE_OPTIONS: inherited.join(" ")}});
+  sendTo(child, watchdogProgram);
+  return child;
 }
 
 // Starts the watchdog of the pools, and restarts it if it exits. A message to or from a pool has the pool's index in
