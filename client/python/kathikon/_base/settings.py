@@ -51,6 +51,7 @@ class Settings:
     nodes: tuple[Node, ...]
     timeout: float = TIMEOUT
     tls: TlsFiles | None = None
+    files: tuple[str | None, str | None, str | None] = (None, None, None)  # tls_ca, tls_cert, tls_key
     named: bool = True  # the URL was passed explicitly, not taken from the environment
     secret: Secret = field(default_factory=Secret, repr=False)
     cluster: Cluster = field(default_factory=Cluster, compare=False)  # shared by a client and its workers
@@ -158,4 +159,4 @@ def settings(
         text = variable("KATHIKON_TIMEOUT", environment)
         timeout = parse_duration(text, "KATHIKON_TIMEOUT") if text else TIMEOUT
     tls = TlsFiles(authority, certificate, key) if any(node.tls for node in nodes) else None
-    return Settings(nodes, seconds(timeout, "timeout"), tls, bool(url), Secret(token, token_file, environment))
+    return Settings(nodes, seconds(timeout, "timeout"), tls, (authority, certificate, key), bool(url), Secret(token, token_file, environment))

@@ -93,7 +93,7 @@ def is_equivalent(one: Client, other: Client) -> bool:
     """Return whether two clients are known to reach the same cluster with the same credentials."""
     first, second = one.transport.settings, other.transport.settings
     is_one_cluster = _share_node(one, other) or (first.cluster.id is not None and first.cluster.id == second.cluster.id)
-    return is_one_cluster and (first.tls and first.tls.paths) == (second.tls and second.tls.paths) and vars(first.secret) == vars(second.secret)
+    return is_one_cluster and (first.files, vars(first.secret)) == (second.files, vars(second.secret))
 
 
 def _distinct(clients: list[Client]) -> list[Client]:
