@@ -13,7 +13,8 @@ from waiting import Failure, wait_for
 
 class Cluster:
     def __init__(self, directory, disk, **settings):
-        self.directory, self.running, self.clock_step_ms = directory, {}, 0
+        self.directory, self.running, self.environment = directory, {}, {}
+        self.clock_step_ms = self.skipped_ms = 0
         self.settings = {"members": " ".join(f"{node}=127.0.0.1:{api.PEER + node}" for node in NODES),
                          "segment_size": "8M", "snapshot_min": "4M", "log_keep": "2M", **settings}
         (directory / "control").write_bytes(bytes(4096))
@@ -27,7 +28,8 @@ class Cluster:
 
     def _node(self, node):
         return Node(self.directory, node, ports=(api.PEER + node, api.CLIENT + node, api.HTTP + node),
-                    environment={"LD_PRELOAD": self.directory / "shim.so", "KTH_CHAOS_SHIM": self.directory / "control"},
+                    environment={"LD_PRELOAD": self.directory / "shim.so", "KTH_CHAOS_SHIM": self.directory / "control",
+                                 **self.environment},
                     data=self.disk(node) / "data", advertise_client=f"127.0.0.1:{api.PROXIED_CLIENT + node}", **self.settings)
 
     def start(self):
@@ -85,8 +87,17 @@ class Cluster:
     def now_ms(self):
         return int(time.time() * 1000) + self.clock_step_ms
 
+    def skip(self, span_ms: int) -> None:
+        """Moves both clocks of all nodes ahead. A span near the election timeout causes an election."""
+        self.clock_step_ms += span_ms
+        self.skipped_ms += span_ms
+        self._write_clocks()
+
     def _advance_clock(self):
         """Skips to the end of the minute, so that schedules fire soon. Running nodes would distrust the jump."""
         self.clock_step_ms += (55_000 - self.now_ms()) % 60_000
+        self._write_clocks()
+
+    def _write_clocks(self) -> None:
         with open(self.directory / "control", "r+b") as control:
-            control.write(struct.pack("q", self.clock_step_ms))  # wall_step_ms of tests/chaos/shim/control.h
+            control.write(struct.pack("qI", self.clock_step_ms, self.skipped_ms))  # The start of tests/chaos/shim/control.h.

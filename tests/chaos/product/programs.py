@@ -32,16 +32,16 @@ def command_of(name):
 
 
 class Agent:
-    def __init__(self, name, directory, queues, **settings):
-        self.name, self.directory, self.queues, self.command, self.pids = name, directory, queues, command_of(name), []
+    def __init__(self, name, directory, queues, command=None, **settings):
+        self.name, self.directory, self.queues, self.command, self.pids = name, directory, queues, command or command_of(name), []
         self.settings = settings
         self.start()
 
     def start(self):
         self.journal = self.directory / f"{self.name}-{len(self.pids) + 1}.journal"
         self.journal.touch()
-        env = {**api.CLIENT_ENV, "QUEUES": ",".join(self.queues), "JOURNAL": self.journal.name, **self.settings,
-               "ERL_FLAGS": ERLANG_FLAGS, "PATH": f"{rig.BUILD}:{os.environ['PATH']}"}
+        env = {**api.CLIENT_ENV, "QUEUES": ",".join(self.queues), "JOURNAL": self.journal.name,
+               "ERL_FLAGS": ERLANG_FLAGS, "PATH": f"{rig.BUILD}:{os.environ['PATH']}", **self.settings}
         with open(self.directory / f"{self.name}.log", "ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env=env,
                                             cwd=self.directory, text=True, start_new_session=True)

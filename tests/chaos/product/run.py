@@ -56,10 +56,10 @@ class Run:
     def log(self, text):
         print(f"{time.monotonic() - self.began:6.1f} s  {text}", flush=True)
 
-    def start(self):
+    def start(self, **settings):
         self.network = Network({proxied + node: direct + node for node in api.NODES
                                 for proxied, direct in [(api.PROXIED_CLIENT, api.CLIENT), (api.PROXIED_HTTP, api.HTTP)]})
-        self.cluster = Cluster(self.directory, **{"disk": "192M", **self.limit.settings})
+        self.cluster = Cluster(self.directory, **{"disk": "192M", **self.limit.settings, **settings})
         self.cluster.start()
         self.cluster.wait_ready()
 
@@ -192,7 +192,7 @@ class Run:
             for job in api.rows(f"/v1/jobs?state={state}&whole=true", "jobs"):
                 self.history.stored[job["id"]] = {"state": state, "result": job.get("result")}
 
-    def read_journals(self):
-        for path in self.directory.glob("*.journal"):
+    def read_journals(self, pattern="*.journal"):
+        for path in self.directory.glob(pattern):
             lines = path.read_text().split("\n")[:-1]  # A killed agent can leave an incomplete line.
-            self.history.runs += [{**json.loads(line), "agent": path.stem} for line in lines]
+            self.history.runs += [{**json.loads(line), "agent": str(path.relative_to(self.directory))} for line in lines]
