@@ -11,7 +11,7 @@ waiting_retries() {
     "$kathikon" cancel "$upstream" && "$kathikon" retry "$upstream" "$newer" && "$kathikon" retry "$older"
 }
 
-# A schedule's second run removes the unique key from the first run's job, which is a dead letter.
+# A schedule's second run takes the unique key from the first run's job, which is a dead letter.
 dead_runs() {
   "$kathikon" queues set "$1.runs" --dead-letter-queue "$1.dead-runs" --dead-letter-after 1 &&
     "$kathikon" cron set "$1.runs" @yearly --worker work --queue "$1.runs" --unique "$1.runs" && "$kathikon" cron pause "$1.runs" &&

@@ -20,7 +20,7 @@ completes() {
 # eviction stores. The callback job's batch has lost a nested batch.
 pinned_jobs() {
   local outer nested
-  outer=$("$kathikon" batch open --then work --queue "$1.callback") && nested=$("$kathikon" batch open --in "$outer") || return
+  outer=$("$kathikon" batch open --then work --when ended --queue "$1.callback") && nested=$("$kathikon" batch open --in "$outer") || return
   named_job "$1.timed" --queue "$1.pinned" --unique "$1.timed" --unique-until 3650d
   named_job "$1.input" --queue "$1.pinned"
   named_job "$1.part" --queue "$1.pinned" --batch "$outer"
@@ -54,7 +54,8 @@ evictions() {
   pinned_jobs "$1" || fail 'the pinned jobs'
   cancelled_jobs "$1" || fail 'the cancelled jobs'
   named_job "$1.history" --queue "$1.pinned" --args "$(noise 900 3)"
-  named_job "$1.evicted" --queue "$1.pinned" --args "$(noise 900 4)" --unique "$1.evicted" --unique-until 30d
+  named_job "$1.evicted" --queue "$1.pinned" --args "$(noise 900 4)"
+  named_job "$1.bereft" --after "$(hex "$1.evicted" 32)"
   completes "$1.pinned" 2
   stop_node node
   start_golden_node 1024

@@ -18,8 +18,8 @@ batch_of_three() {
   for number in 1 2 3; do named_job "$1.$number" --queue "$1" --batch "$(hex "$1" 32)" --args "$number"; done
 }
 
-# The cancels of three batches stop after one member. Then an inner batch's callback job joins the first batch, a member of the second
-# is retried, and a claim cancels the rest of the third.
+# The cancels of three batches stop after one member. Then the first batch's inner batch is closed, a member of the second is retried,
+# and a claim cancels the rest of the third.
 interrupted_cancels() {
   local name inner
   for name in "$1".{halted,undone,swept}; do batch_of_three "$name"; done

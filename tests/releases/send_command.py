@@ -3,10 +3,12 @@ import ctypes
 import socket
 import struct
 import sys
+import time
 from io import BufferedIOBase
 
 HELLO, REQUEST = 1, 3
-CANCEL, RETRY, ACTIONS, BATCH_CANCEL = 9, 16, 27, 54
+ENQUEUE, CANCEL, RETRY, ACTIONS, BATCH_CANCEL = 1, 9, 16, 27, 54
+UNIQUE, CALLED_AT, UNTIL_DONE, DROP_DUPLICATE = 3, 252, 2, 1 << 63
 checksum = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
 checksum.argtypes, checksum.restype = (ctypes.c_char_p, ctypes.c_size_t), ctypes.c_uint32
 
@@ -18,8 +20,8 @@ def exchange(stream: BufferedIOBase, kind: int, payload: bytes) -> None:
     stream.read(*struct.unpack("<I20x", stream.read(24)))
 
 
-def command(number: int, body: bytes) -> bytes:
-    return struct.pack("<IHBx", len(body), number, 1) + body
+def command(number: int, body: bytes, version: int = 1) -> bytes:
+    return struct.pack("<IHBx", len(body), number, version) + body
 
 
 def cancel_one_member(batch: str) -> bytes:
@@ -29,6 +31,13 @@ def cancel_one_member(batch: str) -> bytes:
 def cancel_and_retry(cancelled: str, retried: str) -> bytes:
     actions = command(CANCEL, bytes.fromhex(cancelled) + b"\0") + command(RETRY, bytes.fromhex(retried) + b"\0")
     return command(ACTIONS, struct.pack("<xI", len(actions)) + actions)
+
+
+def enqueue_duplicate(job: str, key: str) -> bytes:
+    unique = struct.pack("<BxQ", UNTIL_DONE, 0) + key.encode()
+    options = struct.pack("<BxH", UNIQUE, len(unique)) + unique
+    options += struct.pack("<BxHQ", CALLED_AT, 8, time.time_ns() // 10**6 | DROP_DUPLICATE)
+    return command(ENQUEUE, struct.pack("<H16s26xH8xH", 1, bytes.fromhex(job), len(b"work"), len(options)) + b"work" + options, version=3)
 
 
 def main(port: str, function: str, *ids: str) -> None:

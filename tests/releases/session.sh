@@ -7,9 +7,11 @@ post() {
   curl -fsS --json "$2" "$KATHIKON_URL/v1/$1" || fail "POST /v1/$1"
 }
 
-# session_open SESSION PROCESS
+# session_open SESSION PROCESS [JSON_MEMBERS]
 session_open() {
-  curl -fsS -X PUT -H "Kathikon-Process: $(hex "$2" 16)" --json "{\"name\":\"$1\",\"host\":\"web3\",\"pid\":4711,\"ttl_ms\":86400000}" \
+  local body
+  body=$(jq -nc --arg name "$1" "{name: \$name, host: \"web3\", pid: 4711, ttl_ms: 86400000} + {${3:-}}")
+  curl -fsS -X PUT -H "Kathikon-Process: $(hex "$2" 16)" --json "$body" \
     "$KATHIKON_URL/v1/sessions/$(hex "$1" 32)" >/dev/null || fail "cannot open the session $1"
 }
 
