@@ -217,6 +217,10 @@ static struct draft base_of(const struct cli *cli, const struct schedule_row *ol
     draft.set.cron = old->cron;
     draft.set.revision = old->revision;
     draft.job.spec.worker = spec.worker;
+    /* An omitted queue is read back as "default", and the cluster would count that as a change. */
+    if (slice_equal(spec.queue, slice_text("default"))) {
+        draft.job.spec.queue = defaults.job.spec.queue;
+    }
     if (draft.job.unique.key.data == NULL || unsets("unique")) {
         draft.job.unique = defaults.job.unique;
     }

@@ -30,6 +30,8 @@ expect_text "$scratch/out" 'every-minute: set'
 "$kathikon" cron set every-minute '* * * * *' --worker tick --args '[1]' --queue cron --overlap skip >"$scratch/out"
 expect_text "$scratch/out" 'every-minute: as it was'
 "$kathikon" cron set berlin '30 2 29 2 *' --worker night --zone Europe/Berlin || fail 'cron set with a zone'
+"$kathikon" cron set berlin '30 2 29 2 *' --worker night --zone Europe/Berlin >"$scratch/out"
+expect_text "$scratch/out" 'berlin: as it was' # without --queue, too
 within 5 has_due_time berlin || fail 'the leader plans no time'
 [ $(($(field berlin .due_at_ms) / 1000 % 60)) -eq 0 ] || fail 'a due time is no whole minute'
 "$kathikon" cron list >"$scratch/out"
