@@ -874,7 +874,8 @@ enum kth_batch_when {
     KTH_BATCH_WHEN_DEFAULT = 3
 };
 
-/* Returns the static string "ended", "succeeded" or "failed". Never returns NULL. */
+/* Returns the static string "ended", "succeeded" (also for the default) or "failed". Never returns
+ * NULL. */
 KTH_API const char *kth_batch_when_text(int when);
 
 struct kth_new_batch {
@@ -939,8 +940,9 @@ KTH_API KTH_MUST enum kth_status kth_batch_open_keyed(struct kth_client *client,
 /* Adds @jobs to a keyed batch, like kth_enqueue_many(). Each job without an id gets one from
  * kth_batch_next_id(). Every attempt must therefore add the same jobs in the same order, or give
  * each job an id. Otherwise a job gets the status KTH_ERR_CONFLICT. If the batch is already filled,
- * only the ids are checked. A member then gets the status KTH_ERR_EXISTS and the state 0, and a job
- * that the batch does not have gets KTH_ERR_STATE.
+ * only the ids are checked. A member then gets the status KTH_ERR_EXISTS and the state 0. A
+ * duplicate that the first attempt skipped gets KTH_ERR_DUPLICATE again, and any other job gets
+ * KTH_ERR_STATE.
  *
  * If a job gets the status KTH_ERR_DUPLICATE, the batch waits for the job that holds the unique
  * key. Only one thread at a time may use @keyed. Since 0.4.0. */

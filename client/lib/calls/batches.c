@@ -36,7 +36,7 @@ const char *kth_batch_state_text(int state)
 
 const char *kth_batch_when_text(int when)
 {
-    return batch_when_text(when);
+    return batch_when_text(when == KTH_BATCH_WHEN_DEFAULT ? KTH_BATCH_WHEN_SUCCEEDED : when);
 }
 
 /* ---- Changes ---- */

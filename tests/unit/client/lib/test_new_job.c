@@ -138,6 +138,13 @@ TEST(a_new_job_or_batch_joins_the_batch_of_a_running_job)
     assert_true(job.member_token == 7 && batch.member_token == 7);
 }
 
+TEST(a_new_batch_runs_its_callback_job_after_a_success)
+{
+    struct kth_new_batch batch;
+    kth_new_batch_init(&batch);
+    assert_string_equal(kth_batch_when_text(batch.when), "succeeded");
+}
+
 TEST(an_idempotency_key_has_1_to_255_bytes)
 {
     char key[257] = {0};
