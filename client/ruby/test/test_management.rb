@@ -21,6 +21,14 @@ class ManagementTest < Minitest::Test
     end
   end
 
+  def test_find_takes_a_task_as_a_class_or_a_name
+    Kathikon::Testing.node do
+      job = Kathikon.client.enqueue(Kathikon::NewJob.new("report.managed", {}), unique: "shop-7")
+      assert_equal([job.id] * 2, [Report, "report.managed"].map { |task| Kathikon.client.find(unique: "shop-7", task: task)&.fetch("id") })
+      assert_nil Kathikon.client.find(unique: "shop-7", task: "other")
+    end
+  end
+
   def test_a_bulk_action_rejects_a_block_instead_of_ignoring_it
     Kathikon::Testing.recorded do |jobs|
       %i[cancel_all retry_all delete_all].each do |action|

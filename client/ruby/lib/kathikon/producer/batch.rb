@@ -116,7 +116,8 @@ module Kathikon
     # A timeout that throws looks the same as `return`, so the batch may be incomplete and must not close.
     def reject_early_exit
       abandon unless @key
-      raise LocalJumpError, "the block of batch #{@id} was left early; use `next` instead of `return`, `break` or `throw`"
+      raise LocalJumpError, "the block of batch #{@id} was left early; use `next` instead of `return`, `break` or `throw`, " \
+                            "and pass an exception class to Timeout.timeout"
     end
 
     # Returns the jobs. Raises Conflict if the closed batch lacks more of them than it has removed members.

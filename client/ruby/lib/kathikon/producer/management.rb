@@ -42,7 +42,8 @@ module Kathikon
     def find(unique:, **filters)
       Settings.check_options(filters, %i[queue task], "find")
       filters.each { |name, value| raise ArgumentError, "#{name}: expected a non-empty String, not #{value.inspect}" if value.to_s.empty? }
-      request("GET", "/v1/unique", query: { key: unique.to_s, queue: filters[:queue].to_s, worker: filters[:task]&.to_s }.compact)["job"]
+      task = filters[:task].then { |given| given.respond_to?(:task_name) ? given.task_name : given&.to_s }
+      request("GET", "/v1/unique", query: { key: unique.to_s, queue: filters[:queue].to_s, worker: task }.compact)["job"]
     end
 
     # Returns a queue's "counts" by state, "paused" and settings. An unused queue has zero counts and no settings.
