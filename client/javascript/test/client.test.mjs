@@ -414,6 +414,8 @@ test("a result that cannot be stored is dropped, and the job completes", () => {
     [{s3cret: 4711n}, "the result is not JSON: it has a BigInt; convert it with String()"],
     ["x".repeat(65535), "the result has 65537 bytes, but the limit is 65536"],
     [cyclic, "the result is not JSON: it has a value that contains itself"],
+    [new Error("s3cret"), "the result is not JSON: it has an Error"],
+    [new (class {})(), "the result is not JSON: it has an instance of a class"],
     [unreadable, "the result is not JSON: it has a part that cannot be read"],
   ]) assert.deepEqual(ofResult(value), ["complete", {result: {kathikon_dropped_result: cause}}]);
   assert.deepEqual(ofResult(), ["complete", {}]);
