@@ -1,4 +1,4 @@
-/* list_probes.h - Sends the probes of a list or search of all queues (rpc/client/bulk/lookahead.h).
+/* list_probes.h - Sends the probes of a job list that covers all queues (rpc/client/bulk/lookahead.h).
  *
  * The probes are sent just before one of the list's own queries, so their results usually arrive first.
  * The list never waits for a probe. */

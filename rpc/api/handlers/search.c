@@ -35,7 +35,6 @@ struct search {
     bool counting;
     size_t cursor_size;
     uint8_t cursor[CURSOR_BYTES_MAX];
-    struct list_probes probes; /* Their window consists of lists instead of queues. */
 
     uint64_t matches[KTH_JOB_STATE_COUNT];
     struct job_ranking ranking;
@@ -46,7 +45,6 @@ static void search_free(void *handler_state)
     struct search *search = handler_state;
     job_ranking_release(&search->ranking);
     buffer_release(&search->page);
-    list_probes_release(&search->probes);
     free(search);
 }
 
@@ -166,10 +164,8 @@ static void on_found(struct api_request *request)
 {
     struct search *search = request->handler_state;
     const struct call *call = &request->upstream.call;
-    if (search->cursor_size == 0) lookahead_count(&search->probes.lookahead, call);
     if (call->status == KTH_ERR_NOT_FOUND) {
         search->state = KTH_JOB_STATE_COUNT; /* The queue was just deleted. */
-        list_probes_close(&search->probes);
     } else if (call->status != KTH_OK) {
         api_reject(request, call->status, NULL, call->message);
         return;
@@ -178,12 +174,6 @@ static void on_found(struct api_request *request)
         return;
     }
     advance(search);
-}
-
-static void encode_find(struct buffer *to, const struct query_find *query)
-{
-    command_encode_query_find(to, query);
-    if (query->search.matches_label) command_match_labels(to);
 }
 
 static void query_list(struct search *search)
@@ -205,7 +195,9 @@ static void query_list(struct search *search)
             query.search.since_ms = mark_ms;
         }
     }
-    encode_find(api_command(search->request), &query);
+    struct buffer *command = api_command(search->request);
+    command_encode_query_find(command, &query);
+    if (query.search.matches_label) command_match_labels(command);
     send_query(search, on_found);
 }
 
@@ -217,7 +209,6 @@ static void on_queues(struct api_request *request)
     const struct call *call = &request->upstream.call;
     struct queue_result one;
     buffer_clear(&search->page);
-    list_probes_close(&search->probes);
     if (api_reject_if_call_failed(request)) return;
     if (search->filter.by.queue.size == 0) {
         buffer_put(&search->page, call->body.data, call->body.size);
@@ -275,41 +266,14 @@ static bool next_list(struct search *search)
     }
 }
 
-/* Sends probes to the lists after the current one, if they are due. A probe ignores the previous page's
- * last row, so that its result also holds for the counts. */
-static void look_ahead(struct search *search)
-{
-    if (!has_extra_conditions(search)) return;
-    uint32_t width = list_probes_open(&search->probes, search->request);
-    if (width == 0) return;
-    struct search ahead = *search; /* Only the position of this copy changes. */
-    struct query_find query = {.search = search->filter.by};
-    query.search.limit = 1;
-    for (uint32_t i = 0; i < width; i++) {
-        ahead.state++;
-        if (!next_list(&ahead)) return;
-        if (ahead.queue.counts[ahead.state] > LOOKAHEAD_JOBS_MAX) continue;
-        query.search.queue = ahead.queue.name;
-        query.search.state = ahead.state;
-        encode_find(list_probes_command(&search->probes, i), &query);
-        list_probes_send(&search->probes, search->request, i);
-    }
-}
-
 static void advance(struct search *search)
 {
     while (next_list(search)) {
-        bool is_new_list = !search->counting && search->cursor_size == 0;
-        if (is_new_list && lookahead_skips(&search->probes.lookahead)) {
-            search->state++;
-            continue;
-        }
         if (os_now_ms() >= search->until_ms) {
             respond(search, false);
             return;
         }
         if (needs_rows(search) || search->counting) {
-            look_ahead(search);
             query_list(search);
             return;
         }

@@ -13,8 +13,7 @@ static bool has_found_nothing(const struct call *query)
     if (query->status != KTH_OK) return false;
     reader_init(&page, query->body);
     if (read_u16(&page) > 0) return false;
-    bool has_count = command_type_peek(buffer_slice(&query->command)) == QUERY_FIND;
-    if (has_count && read_u32(&page) > 0) return false;
+    if (command_type_peek(buffer_slice(&query->command)) == QUERY_FIND) (void)read_u32(&page);
     const struct slice cursor = read_slice16(&page);
     return cursor.size == 0 && reader_done(&page);
 }

@@ -170,34 +170,13 @@ says 3 "$second: cancelled" cancel "$(printf %032d 1)" "$second"
 gives 'cancelled 3 available 3' '.jobs[] | .state, .priority' search --queue moved
 passed 'cancel, move and change take several ids'
 
-entries() {
-  curl -sSf "http://${node_http[node]}/metrics?brief=true" | awk '$1 == "kathikon_batches_total" { print $2 }'
-}
-
-# A search over HTTP responds after two seconds with what it has found so far, so this function tries again.
-http_finds() { # EXPECTED QUERY
-  local actual before used
-  for _ in {1..60}; do
-    before=$(entries)
-    actual=$(curl -sSf "http://${node_http[node]}/v1/jobs/search?counts=true&$2" |
-      jq -r 'select(.whole) | [.counts.available, .counts.scheduled, ([.jobs[].queue] | sort[])] | join(" ")')
-    used=$(($(entries) - before))
-    [ -z "$actual" ] || break
-  done
-  [ "$actual" = "$1" ] || fail "$2 found '$actual' instead of '$1'"
-  [ "$used" -lt 150 ] || fail "$2 took $used log entries"
-}
-
-add 'range(100; 250) | {worker: "wide", queue: "wide\(.)"}'
-add '(150, 151, 200, 249) | {worker: "wide", queue: "wide\(.)", tags: ["wide"]}'
-quietly kathikon enqueue wide --queue wide180 --in 1h --tag wide
-http_finds '4 1 wide150 wide151 wide180 wide200 wide249' tag=wide
-http_finds '4 1 wide180' 'tag=wide&state=scheduled'
-passed 'a search over HTTP finds and counts a few jobs among many queues, with few log entries'
-
 add 'range(1001) | {worker: "spread", queue: "spread\(.)"}'
 gives 1001 .matched cancel --task spread --dry-run
 passed 'an action covers more than one page of queues'
+
+entries() {
+  curl -sSf "http://${node_http[node]}/metrics?brief=true" | awk '$1 == "kathikon_batches_total" { print $2 }'
+}
 
 # Fails unless the command takes fewer log entries than half of the queues.
 is_cheap() { # COMMAND...
