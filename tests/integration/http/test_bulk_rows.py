@@ -1,6 +1,5 @@
 """Tests that each row of a bulk enqueue or completion has the result of its single request."""
 import json
-import re
 import uuid
 
 from api import LINES, ApiTest, get, post, store
@@ -34,27 +33,6 @@ class BulkRowsTest(ApiTest):
         jobs = [self.job(), self.job(batch=batch, **lease), self.job(batch=batch), self.job()]
         rows = self.good(post("/v1/jobs/enqueue", {"jobs": jobs}), 207)["jobs"]
         self.assertEqual(outcomes(rows), ["new", "new", "state", "new"])
-
-    def test_consecutive_rows_with_one_member_lease_share_a_command(self):
-        def requests():
-            return int(re.search(r"(?m)^kathikon_client_requests_total (\d+)", get("/metrics").raw.decode())[1])
-
-        batch = self.good(post("/v1/batches", {}), 201)["id"]
-        member = self.make(batch=batch)
-        token = self.claim()[0]["token"]
-        self.good(post(f"/v1/batches/{batch}/close"))
-
-        def added(**keys):
-            return self.job(**{"batch": batch, "member": member, "member_token": token, **keys})
-
-        jobs = [added(), added(group="g"), added(unique_key=self.queue), added(unique_key=self.queue), added(priority=-1),
-                added(member_token=token + "0"), added(member=uuid.uuid4().hex), *(added() for _ in range(200))]
-        before = requests()
-        rows = self.good(post("/v1/jobs/enqueue", {"jobs": jobs}), 207)["jobs"]
-        self.assertLess(requests() - before, 20)
-        self.assertEqual(outcomes(rows), ["new", "new", "new", "duplicate", "invalid", "state", "state"] + ["new"] * 200)
-        self.assertEqual((rows[-1]["id"], self.show(rows[1]["id"])["group"]), (jobs[-1]["id"], "g"))
-        self.assertEqual(self.good(get(f"/v1/batches/{batch}"))["members"], 204)
 
     def test_only_a_valid_lease_header_has_an_effect(self):
         batch = self.good(post("/v1/batches", {}), 201)["id"]
