@@ -10,8 +10,8 @@
 #include "rpc/client/call.h"
 
 #define LOOKAHEAD_QUEUES_MAX 64u
-/* A queue with more jobs in the scanned state gets no probe. All probes together then cost the leader no
- * more than one page of a large queue. */
+/* A queue with more jobs in the scanned state gets no probe. All probes together then examine no more
+ * jobs than one page of a large queue. */
 #define LOOKAHEAD_JOBS_MAX 256u
 
 /* Zero the struct before the scan. The window is the series of queues that were last chosen for probes. */

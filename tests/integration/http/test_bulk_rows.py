@@ -2,7 +2,7 @@
 import json
 import uuid
 
-from api import LINES, ApiTest, get, post, store
+from api import LINES, ApiTest, get, post, send, store
 
 
 def outcomes(rows):
@@ -33,6 +33,16 @@ class BulkRowsTest(ApiTest):
         jobs = [self.job(), self.job(batch=batch, **lease), self.job(batch=batch), self.job()]
         rows = self.good(post("/v1/jobs/enqueue", {"jobs": jobs}), 207)["jobs"]
         self.assertEqual(outcomes(rows), ["new", "new", "state", "new"])
+
+    def test_a_members_row_does_not_overtake_a_rejected_job_of_its_ordered_group(self):
+        batch = self.good(post("/v1/batches", {}), 201)["id"]
+        member = self.make(batch=batch)
+        added = {"batch": batch, "member": member, "member_token": self.claim()[0]["token"], "group": "g", "group_ordered": True}
+        self.make(unique_key=self.queue)
+        self.good(send("PATCH", f"/v1/queues/{self.queue}", {"waiting_max": 1}))
+        replacement = self.job(**added, unique_key=self.queue, unique_replace=True)
+        self.assertEqual(outcomes(self.good(post("/v1/jobs/enqueue", {"jobs": [self.job(**added), replacement]}), 207)["jobs"]), ["limit"] * 2)
+        self.assertEqual(outcomes(self.good(post("/v1/jobs/enqueue", {"jobs": [replacement]}))["jobs"]), ["new"])
 
     def test_only_a_valid_lease_header_has_an_effect(self):
         batch = self.good(post("/v1/batches", {}), 201)["id"]

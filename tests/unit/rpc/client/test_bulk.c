@@ -117,6 +117,19 @@ TEST(a_queue_is_skipped_only_if_its_probe_has_reached_the_end_without_a_match)
     }
 }
 
+TEST(a_window_skips_only_its_own_queues)
+{
+    struct lookahead lookahead = {.misses = 100000};
+    for (uint32_t empty = 0; empty < LOOKAHEAD_QUEUES_MAX; empty++) {
+        assert_int_equal(lookahead_open(&lookahead), LOOKAHEAD_QUEUES_MAX);
+        lookahead_record(&lookahead, empty, &no_match);
+        for (uint32_t i = 0; i < 2 * LOOKAHEAD_QUEUES_MAX; i++) {
+            assert_int_equal(lookahead_skips(&lookahead), i == empty);
+        }
+    }
+    assert_int_equal(lookahead.misses, 100000 + LOOKAHEAD_QUEUES_MAX);
+}
+
 TEST(a_probe_does_not_count_for_the_next_pass)
 {
     struct lookahead lookahead = {.misses = 64};
