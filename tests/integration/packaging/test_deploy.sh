@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../shell/common.sh"
 cd "$root" || exit 1
 files=node/storage/README.md
-codes=docs/reference/cli.md
+codes=node/man/kathikond.8
 events=docs/reference/log-events.md
 
 # ---- The configurations ----
@@ -57,7 +57,7 @@ expect_end() {
   timeout -k 5 $((20 * factor)) "$kathikond" "$@" >"$scratch/out" 2>&1
   code=$?
   [ "$code" -eq "$wanted" ] || fail "kathikond $*: exit code $code instead of $wanted: $(cat "$scratch/out")"
-  grep -q "^| $wanted |" "$codes" || fail "$codes says nothing about exit code $wanted"
+  grep -qx ".It $wanted" "$codes" || fail "$codes says nothing about exit code $wanted"
   [ -z "$event" ] && return 0
   expect_text "$scratch/out" "event=$event"
 }
