@@ -192,7 +192,7 @@ static void move_due(struct model *model, struct model_job *job)
 }
 
 /* The next thing that is due; returns how many moves it was, 0: nothing is. Expired leases come
- * first, then sessions, schedules and retries, rate limits, and what is to be removed or forgotten. */
+ * first, then sessions, schedules and retries, rate limits, and jobs to remove. */
 static uint32_t tick_once(struct model *model)
 {
     struct model_job *job = expired_lease(model);
@@ -242,23 +242,29 @@ static uint32_t tick_once(struct model *model)
         model_end_retention(model, model_keep_first(model, keeper->name, &unused));
         return 1;
     }
-    if (evict_one(model)) return 1;
+    return evict_one(model);
+}
+
+/* The last part of a tick. The members that a removed batch has pinned wait for the next tick. */
+static bool clean_up_once(struct model *model)
+{
+    uint64_t due;
     struct model_batch *batch = model_batch_retired(model, &due);
     if (due <= model->wall_ms) {
         batch->deleted = true;
         batch->is_missed = model->level < 6;
-        return 1;
+        return true;
     }
-    if (forget_one(model)) return 1;
-    group = deleted_group(model);
+    if (forget_one(model)) return true;
+    struct model_group *group = deleted_group(model);
     if (group != NULL) {
         group->removed = true;
-        return 1;
+        return true;
     }
-    queue = model_queue_idle(model, &due);
-    if (due > model->wall_ms) return 0;
+    struct model_queue *queue = model_queue_idle(model, &due);
+    if (due > model->wall_ms) return false;
     model_queue_lapse(model, queue);
-    return 1;
+    return true;
 }
 
 uint32_t model_tick(struct model *model)
@@ -268,6 +274,9 @@ uint32_t model_tick(struct model *model)
         uint32_t more = tick_once(model);
         if (more == 0) break;
         work += more;
+    }
+    while (work < model->options.tick_work_max && clean_up_once(model)) {
+        work++;
     }
     return work;
 }
