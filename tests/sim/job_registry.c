@@ -297,6 +297,7 @@ static void job_follow(struct sim *sim, struct book_job *job, const struct model
     struct slice queue = slice_of(now->view.queue.data, now->view.queue.size);
     const struct job_view before = job->view;
     job->view = view_of(now);
+    if (now->is_dropped) job->view.queue = job->queue; /* It was never stored in that queue. */
     bool same = view_equal(&before, &job->view);
     bool is_blocked = now->group != NULL && now->group->turn == 0;
     if (!model_claimable(now) || is_blocked || witness_is_held(&sim->witness, queue)) {

@@ -1,6 +1,7 @@
 /* admin.c - A client that changes queue settings, schedules and users, purges queues, and
  * retries, changes or deletes jobs singly and in bulk. After the faults end it repeatedly
  * restores the settings, because an earlier request without a response may still take effect. */
+#include "tests/model/model_parts.h"
 #include "tests/sim/sim.h"
 
 /* Each draw is a statement of its own, here and below: the order within one is the compiler's. */
@@ -352,13 +353,18 @@ static void level(struct actor *actor)
 /* ---- Turns ---- */
 
 /* A job that waits until one that has failed is tried again, which nobody will do now; NULL: there is none. */
-static const struct book_job *waits_for_ever(const struct book *book)
+static const struct book_job *waits_for_ever(struct sim *sim)
 {
-    for (uint32_t i = 0; i < book->job_count; i++) {
-        const struct book_job *job = &book->jobs[i];
+    for (uint32_t i = 0; i < sim->book.job_count; i++) {
+        const struct book_job *job = &sim->book.jobs[i];
         if (job->view.state != KTH_JOB_SCHEDULED || job->after_failed != JOB_AFTER_WAIT) continue;
-        for (uint32_t j = 0; j < job->after_count; j++) {
-            uint8_t state = book->jobs[job->after[j]].view.state;
+        /* A job that named a duplicate was stored with the id of that key's holder. */
+        const struct model_job *stored = model_job_find(sim->witness.model, &job->id);
+        struct job_after after;
+        if (!job_after_find(model_slice(stored->view.options), &after)) continue;
+        for (uint32_t j = 0; j < after.count; j++) {
+            const struct kth_id id = job_after_at(&after, j);
+            uint8_t state = book_job_find(&sim->book, &id)->view.state;
             if (state == KTH_JOB_CANCELLED || state == KTH_JOB_DISCARDED) return job;
         }
     }
@@ -383,7 +389,7 @@ static void put_back(struct actor *actor)
         ask_set(actor, &set);
         return;
     }
-    const struct book_job *stuck = waits_for_ever(&actor->sim->book);
+    const struct book_job *stuck = waits_for_ever(actor->sim);
     if (stuck != NULL) {
         struct command_cancel cancel = {.id = stuck->id};
         command_encode_cancel(actor_command(actor), &cancel);
