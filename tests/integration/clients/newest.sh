@@ -4,10 +4,10 @@
 #
 #   tests/integration/clients/newest.sh DIRECTORY [LANGUAGE...]
 #
-# DIRECTORY has one conda environment for each language. A missing environment is created, and an existing one is updated.
+# DIRECTORY has one conda environment for each runtime. A missing environment is created, and an existing one is updated.
 # conda-forge has no Rails, so its tests are skipped. To include them, run `DIRECTORY/ruby/bin/gem install rails sqlite3` after the first run.
 set -uo pipefail
-declare -A packages=([python]='python django pytest' [javascript]='nodejs bun deno' [ruby]=ruby [go]=go-nocgo [elixir]=elixir)
+declare -A packages=([python]='python django pytest' [javascript]=nodejs [ruby]=ruby [go]=go-nocgo [elixir]=elixir)
 declare -A versions=([python]='python3 --version' [javascript]='node --version' [ruby]='ruby --version' [go]='go version'
   [elixir]='elixir --short-version')
 
@@ -27,11 +27,11 @@ command -v micromamba >/dev/null ||
   die 'micromamba, which installs the runtimes, is not in the PATH: see https://mamba.readthedocs.io to install it'
 cd "$(dirname "$0")/../../.." || exit 1
 
-# install_runtime LANGUAGE: creates or updates the environment of the language.
+# install_runtime NAME: creates or updates the environment of a language, or of the package with that name.
 install_runtime() {
   local action=create names
   [ ! -d "$directory/$1/conda-meta" ] || action=update
-  read -ra names <<<"${packages[$1]}"
+  read -ra names <<<"${packages[$1]:-$1}"
   micromamba "$action" --yes --quiet --prefix "$directory/$1" --override-channels --channel conda-forge "${names[@]}"
 }
 
@@ -46,6 +46,9 @@ run_tests() (
   tests/integration/workers/test_workers.sh --runtime "$1" || status=1
   [ "$1" != python ] || tests/integration/clients/test_client_python.sh django_tasks || status=1
   [ "$1" = javascript ] || return $status
+  # In one environment with Bun and Deno, their libraries would hold Node.js back.
+  install_runtime bun && install_runtime deno || return 1
+  PATH=$directory/javascript/bin:$directory/bun/bin:$directory/deno/bin:$PATH
   tests/integration/clients/javascript/toolchains.sh || status=1
   tests/integration/clients/javascript/nestjs.sh || status=1
   export KTH_JAVASCRIPT DENO_NO_UPDATE_CHECK=1 DO_NOT_TRACK=1
