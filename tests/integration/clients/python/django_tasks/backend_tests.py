@@ -113,7 +113,8 @@ class WithWorker(unittest.TestCase):
     def test_a_job_cannot_name_another_callable(self):
         for name, args in ("os.mkdir", ["called"]), ("orders.tasks.undecorated", []), ("orders.tasks.inline", []), ("this.s", []):
             job = client.enqueue(NewJob(name, {"args": args, "kwargs": {}}))
-            wait_until(lambda: "snoozed" in [event["event"] for event in client.get(job.id)["history"]])
+            client.enqueue(NewJob("orders.tasks.echo", {})).result(HANG)  # the worker has passed the first job
+            self.assertEqual([event["event"] for event in client.get(job.id)["history"]], ["enqueued"])
             self.assertRaises(exceptions.TaskResultDoesNotExist, default_task_backend.get_result, job.id)
         self.assertFalse(os.path.exists("called") or "this" in sys.modules)
 
