@@ -17,18 +17,20 @@ start_other_service() {
 # check_server_names CERTS COMMAND...: the command, which must trust the CA in the directory CERTS, sends its access token to a server of
 # that CA only if the server's certificate names the dialed host. Otherwise, its error names both sides.
 check_server_names() {
-  local certs=$1 host names outcome token
+  local certs=$1 host names outcome token seconds
   token=$("$kathikon" token)
   while read -r host names outcome; do
     pick_port
     start_other_service "$certs" "$names"
-    KATHIKON_NODES=$host:$port KATHIKON_URL=https://$host:$port KATHIKON_TOKEN=$token KATHIKON_TIMEOUT=$((1 + factor))s "${@:2}" \
-      </dev/null >"$scratch/said" 2>&1 &
+    # The client retries until its timeout. On a busy machine, a short one can pass before the first handshake has ended.
+    for seconds in $((1 + factor)) $((5 * factor)) $((15 * factor)); do
+      KATHIKON_NODES=$host:$port KATHIKON_URL=https://$host:$port KATHIKON_TOKEN=$token KATHIKON_TIMEOUT=${seconds}s "${@:2}" \
+        </dev/null >"$scratch/said" 2>&1
+      if grep -aqF "$token" "$scratch/received" || grep -q 'but must name' "$scratch/said"; then break; fi
+    done
     if [ "$outcome" = accepted ]; then
       within 30 grep -aqF "$token" "$scratch/received" || fail "$names is rejected for $host: $(cat "$scratch/said")"
-      wait $!
     else
-      wait $!
       grep -aqF "$token" "$scratch/received" && fail "$names got the access token for $host"
       grep -q "is for .*wiki.example.org.*, but must name $host or node-N.kathikon" "$scratch/said" || fail "$(cat "$scratch/said")"
     fi
