@@ -44,6 +44,7 @@ class Endpoint(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["Content-Length"]))
         self.send_response(204)
+        self.send_header("Kathikon-Handled", "true")
         self.end_headers()
 
 HTTPServer(("127.0.0.1", 8080), Endpoint).serve_forever()
