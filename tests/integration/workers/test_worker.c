@@ -165,13 +165,16 @@ static void assert_attempts(const struct kth_id *ids, unsigned count, unsigned a
 static void c03_the_jobs_of_a_killed_worker_run_elsewhere(void **state)
 {
     (void)state;
-    queue_make("c03", 100);
     for (unsigned round = 0; round < 2; round++) {
-        struct worker_setting setting = setting_of("c03", 5);
+        /* A killed worker's claim waits until the leader sees its connection close. In a shared
+         * queue, it could take the next round's jobs for an hour. */
+        const char *queue = round == 0 ? "c03" : "c03-failover";
+        struct worker_setting setting = setting_of(queue, 5);
         struct process first = {0};
         struct process second = {0};
         struct kth_id ids[5];
-        enqueue("c03", "slow", "0", HOUR_MS, ids, 5);
+        queue_make(queue, 100);
+        enqueue(queue, "slow", "0", HOUR_MS, ids, 5);
         start(&first, "c03-first", doomed(setting));
         wait_state(ids, 5, KTH_JOB_EXECUTING);
         unsigned leader = cluster_wait_leader(&cluster, 10000);
