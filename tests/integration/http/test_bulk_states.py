@@ -95,6 +95,12 @@ class StatesTest(ApiTest):
             self.pass_cutoff()
             self.assertEqual(self.finish(verb, first), expected, verb)
 
+    def test_a_fast_change_takes_a_job_once_even_if_it_has_just_been_changed(self):
+        self.make()
+        for turn in range(300):
+            change = {"where": {"queue": self.queue, "state": "available"}, "priority": turn % 2 + 1}
+            self.assertEqual(self.finish("change", self.good(post("/v1/jobs/change", change))), (1, 0))
+
     def test_an_action_follows_the_selected_jobs_and_no_others(self):
         running, token = self.held()
         selected = self.make()
