@@ -16,6 +16,8 @@ static uint8_t contents[4 * DISK_BLOCK_BYTES + 100];
 static bool is_evicted;
 
 ssize_t fake_pread(int fd, void *to, size_t size, off_t offset) __asm__("__wrap_pread");
+ssize_t fake_checked_pread(int fd, void *to, size_t size, off_t offset,
+                           size_t capacity) __asm__("__wrap___pread_chk");
 ssize_t fake_pwritev(int fd, const struct iovec *from, int count,
                      off_t offset) __asm__("__wrap_pwritev");
 int fake_fadvise(int fd, off_t offset, off_t size, int advice) __asm__("__wrap_posix_fadvise");
@@ -32,6 +34,13 @@ ssize_t fake_pread(int fd, void *to, size_t size, off_t offset)
     if (size > sizeof(contents) - at) size = sizeof(contents) - at;
     memcpy(to, contents + at, size);
     return (ssize_t)size;
+}
+
+/* With _FORTIFY_SOURCE, the compiler may call this instead of pread(). */
+ssize_t fake_checked_pread(int fd, void *to, size_t size, off_t offset, size_t capacity)
+{
+    assert_true(size <= capacity);
+    return fake_pread(fd, to, size, offset);
 }
 
 ssize_t fake_pwritev(int fd, const struct iovec *from, int count, off_t offset)
