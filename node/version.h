@@ -4,6 +4,6 @@
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 
-#define NODE_VERSION "0.11.0~dev"
+#define NODE_VERSION "0.11.0"
 
 #endif

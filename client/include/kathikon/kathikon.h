@@ -49,7 +49,7 @@ extern "C" {
 #define KTH_MUST
 #endif
 
-#define KTH_VERSION "0.11.0~dev"
+#define KTH_VERSION "0.11.0"
 
 struct kth_client;
 
