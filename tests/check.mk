@@ -154,8 +154,8 @@ $(call passed,$(1)): $(2) $(PROGRAMS) $(call texts,tests/integration/shell tests
 endef
 $(foreach s,$(sort $(SCRIPTS) $(REPETITIONS)),$(eval $(call script_rule,$s,$(call script_of,$s))))
 
-# The conformance rows of one runtime: at the newest feature level, at the held level of the previous release, and with that release's
-# clients and core rows.
+# The conformance rows of one runtime: at the newest feature level, at the lowest level that nodes serve, and with the previous
+# release's clients and core rows.
 HELD_LEVEL := 9
 ROW_TESTS  := $(RUNTIMES:%=rows/%) $(RUNTIMES:%=held_rows/%) $(RELEASED_ROWS)
 $(call passed,$(RUNTIMES:%=rows/%)): $(B)/logs/rows/%.log: $(PROGRAMS) $(LIBKATHIKON)

@@ -18,7 +18,7 @@ export KATHIKON_NODES=$nodes_c
 before=$release/sbin/kathikond
 ours=$scratch/kathikond
 old_cli=$release/bin/kathikon
-holder=3 # the node that holds the feature level, or empty
+holder=3 # the node that holds the feature level from its first restart, or empty
 
 # runs N PROGRAM: stops the node as a package's upgrade does, and starts that release.
 runs() {
@@ -138,10 +138,9 @@ level=$(sed -n 's/^#define FSM_LEVEL \([0-9]*\)u$/\1/p' raft_fsm/fsm.h)
 printf '#!/bin/sh\nKTH_PRETEND_LEVEL=%d exec "%s" "$@"\n' "$level" "$kathikond" >"$ours"
 chmod +x "$ours"
 cluster_stores_payloads "$nodes_c" # so that the snapshots below have payloads
-runs "$holder" "$before"           # The operator sets the hold before the upgrade.
 quietly "$old_cli" user set anonymous cluster # The clients below have no access token, but create users.
 operates
-passed "the nodes of $version ignore the hold, and today's CLI inspects them and backs them up"
+passed "today's CLI inspects the nodes of $version and backs them up"
 
 : >"$scratch/refused"
 loaders=()
