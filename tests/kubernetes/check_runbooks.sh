@@ -178,6 +178,7 @@ uninstall() { # RELEASE
 
 # ---- The Kubernetes page ----
 
+held_level=9 # With KTH_RELEASE, the cluster stays at the level of that release instead.
 if [ -n "${KTH_RELEASE:-}" ]; then
   # shellcheck source=tests/integration/shell/release.sh
   . "$root/tests/integration/shell/release.sh"
@@ -189,10 +190,11 @@ if [ -n "${KTH_RELEASE:-}" ]; then
   follow "$guide" Install
   connect
   expect_cluster 3
+  held_level=$(kathikon --token-file admin.token --json stats | jq -e .level) || fail 'cannot read the feature level'
   fill_image "${programs[@]}"
   cp "$chart" .
 fi
-sed -i 's/^settings:/&\n  hold_level: 9/' values.yaml # The cluster stays at the level of the previous release.
+sed -i "s/^settings:/&\n  hold_level: $held_level/" values.yaml
 if [ -n "${KTH_RELEASE:-}" ]; then under_load "$runbooks" Upgrade; else follow "$guide" Install; fi
 follow "$runbooks" 'Recovery requests'
 connect
@@ -261,8 +263,11 @@ under_load "$runbooks" Upgrade
 expect_cluster 3
 checked 'two rolling upgrades fail no enqueue'
 
-kathikon --token-file admin.token --yes cluster upgrade >"$scratch/out" 2>&1 && fail 'the level rose despite the hold'
-expect_text "$scratch/out" hold_level
+# The previous release can already have the newest level.
+if [ "$held_level" != "$(kathikon --token-file admin.token --json stats | jq .level_known)" ]; then
+  kathikon --token-file admin.token --yes cluster upgrade >"$scratch/out" 2>&1 && fail 'the level rose despite the hold'
+  expect_text "$scratch/out" hold_level
+fi
 under_load "$runbooks" 'Raise the feature level'
 kathikon --token-file admin.token --json stats | jq -e '.level == .level_known' >/dev/null || fail 'the level did not rise'
 checked 'the hold survives upgrades, and the level rises once the hold is removed'
