@@ -4,6 +4,6 @@
 #ifndef KTH_NODE_VERSION_H
 #define KTH_NODE_VERSION_H
 
-#define NODE_VERSION "0.11.0"
+#define NODE_VERSION "0.12.0~dev"
 
 #endif

@@ -4,7 +4,7 @@ defmodule Kathikon.MixProject do
   def project do
     [
       app: :kathikon,
-      version: "0.11.0",
+      version: "0.12.0-dev",
       elixir: "~> 1.14",
       description: "Client for Kathikon, a replicated job queue: enqueue jobs and run workers",
       package: [licenses: ["Apache-2.0"], links: %{}, files: ~w(lib mix.exs README.md LICENSE .formatter.exs)]

@@ -49,7 +49,7 @@ extern "C" {
 #define KTH_MUST
 #endif
 
-#define KTH_VERSION "0.11.0"
+#define KTH_VERSION "0.12.0~dev"
 
 struct kth_client;
 

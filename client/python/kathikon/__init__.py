@@ -12,7 +12,7 @@ from ._worker.worker import Worker, stop_workers
 from .errors import (Conflict, Discard, Error, Full, Invalid, JobFailed, NotFound, OutcomeUnknown, Refused, ResultDropped, ResultsGone, Retry,
                      Snooze, Stopped, Unavailable)
 
-__version__ = "0.11.0"
+__version__ = "0.12.0.dev0"
 
 __all__ = [
     "Attempt", "Batch", "Client", "Conflict", "Discard", "Error", "Full", "Invalid", "Job", "JobFailed", "Made", "NewJob", "NotFound",

@@ -4,7 +4,7 @@ require_relative "kathikon/producer/task"
 
 # Client and worker library for Kathikon, a replicated job queue.
 module Kathikon
-  VERSION = "0.11.0"
+  VERSION = "0.12.0.dev"
 
   class << self
     attr_writer :client
