@@ -262,7 +262,7 @@ TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(addprefix tests/unit/cl
   rpc/net/test_tls)
 TESTS_fuzz := libfuzzer
 # One sub-make builds each variant. It must not write the files that all variants share while this make does.
-SHARED_BY_VARIANTS := $(PUBLIC) $(PAGES) $(BUILD)/libraft.ok
+SHARED_BY_VARIANTS := $(PUBLIC) $(EMBEDDED) $(PAGES) $(BUILD)/libraft.ok
 variant-asan variant-tsan variant-fuzz: variant-%: | $(SHARED_BY_VARIANTS)
 	+@$(MAKE) VARIANT=$* variant
 variant: $(call passed,$(TESTS_$(VARIANT)))
@@ -294,7 +294,7 @@ LINT_BINARY := $(addprefix lint/,symbols circles binary)
 LINT_FAST   := $(LINT_FIRST) $(LINT_BINARY) $(addprefix lint/,packages areas slow cases commands size plants man pages calls)
 LINT_COSTLY := $(addprefix lint/,analyzer cppcheck scripts python elixir golang ruby javascript typescript checkjs format phrases spelling \
   headers asserts)
-$(B)/logs/lint/%.log: FORCE | $(PUBLIC) $(BUILD)/libraft.ok
+$(B)/logs/lint/%.log: FORCE | $(PUBLIC) $(EMBEDDED) $(BUILD)/libraft.ok
 	@CC='$(CC)' BUILD=$(BUILD) $(COMPUTE) tests/lint/run.sh $*
 $(call passed,$(LINT_BINARY)): $(PROGRAMS)
 $(call passed,lint/areas): FORCE

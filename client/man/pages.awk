@@ -84,6 +84,7 @@ held == "" && /^$/ {
 held == "" && (/^#/ || /^extern "C"/ || /^[{}]/ || /^ / || /^struct kth_[a-z_]+;/) { next }
 
 {
+  sub(/ KTH_NODISCARD /, " ")
   held = held (held == "" ? "" : "\n") $0
   if (held ~ /^(struct|enum) [a-z_]+ \{/ ? /^\};/ : held ~ /^static inline/ ? /^\}/ : /;/) finish_declaration()
 }

@@ -48,8 +48,14 @@
     X(ERR_BATCHES, 50, "the limit on the number of batches has been reached")                     \
     X(ERR_SPOOLED, 60, "stored only in the local spool until a relay forwards it")
 
+#ifdef KTH_OWN_BUILD /* A user's program may be C11, and may ignore a status. */
+#define KTH_NODISCARD [[nodiscard]]
+#else
+#define KTH_NODISCARD
+#endif
+
 /* The result of a call: KTH_OK or an error code. */
-enum kth_status {
+enum KTH_NODISCARD kth_status {
 #define KTH_ENUMERATOR(name, number, text) KTH_##name = number,
     KTH_STATUS_MAP(KTH_ENUMERATOR)
 #undef KTH_ENUMERATOR
