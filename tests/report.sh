@@ -42,7 +42,7 @@ final_results() {
   failed_targets | awk '
     FILENAME == "-" { failed[$0]; if (!/\.log$/) has_failed_build = 1; next }
     $1 == "selected" { for (i = 2; i <= NF; i++) if (!($i in result)) result[$i] = has_failed_build ? "unstarted" : "reuse" }
-    $1 ~ /^(ok|skip|reuse)$/ && result[$2] != "ok" { result[$2] = $1 }
+    $1 ~ /^(ok|skip)$/ && result[$2] != "ok" { result[$2] = $1 }
     END { for (test in result) if (!(test in failed)) print test, result[test] }' - "$KTH_RESULTS" | sort
 }
 

@@ -4,7 +4,7 @@
 #   tests/run.sh [-t SECONDS] [-w WRAPPER] LOG PROGRAM [ARGUMENT...]
 #
 # The output of a passing test is saved in LOG (NAME.log). The output of a failing test is saved in NAME.failed and printed. V=1
-# always prints it. If the test skipped a part or reused a pass, its output is saved in NAME.skipped, so make starts the test again.
+# always prints it. If the test skipped a part, its output is saved in NAME.skipped, so make starts the test again.
 # After SECONDS (default 300), the test and its children are stopped. The result, and any output lines that start with "WARNING: ",
 # are appended to the file $KTH_RESULTS for report.sh.
 set -uo pipefail
@@ -58,11 +58,7 @@ fi
 cases=$(awk '/test\(s\) run\.$/ { n += $(NF - 2) } END { if (n) print n " tests, " }' "$out")
 skips=$("$(dirname "$0")/support/skips" "$out") || exit 2
 result=ok
-if [ -n "$skips" ]; then
-  result=skip
-elif grep -aq '^REUSED: ' "$out"; then
-  result=reuse
-fi
+[ -z "$skips" ] || result=skip
 printf -v report '%-5s %s (%s)' "$result" "$name" "$cases$took"
 [ "${V:-0}" != 1 ] || report=$(cat "$out")$'\n'$report
 printf '%s\n' "$report"

@@ -1,18 +1,62 @@
-# The slow checks, which repeat at full length what CI runs briefly; included by the Makefile. tests/slow.txt lists their commands.
+# The slow checks, which run what CI omits or runs only briefly; included by the Makefile. tests/slow.txt lists their commands.
 
 check-slow:
 	@tests/slow.sh '$(BUILD)/slow' $(ONLY)
 
-# ---- Repetitions of the tests in check.mk ----
+# ---- The wide check: the outer tests, and the longer forms of the tests in check.mk ----
 
-ready-repetitions: $(NODE_TEST_PROGRAMS)
-# One script runs the rows of all runtimes, because it limits how many workers run at once.
-run-repetitions: $(call passed,$(REPETITIONS) $(SANITIZED) failover-20)
-$(call passed,failover-20): $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
+$(call add_rows,held_packages,$(RIG) --level $(HELD_LEVEL) $(addprefix --runtime=,$(filter-out go,$(PACKAGES))))
+$(call add_test,web_apps,tests/integration/workers/web_apps/run.sh)
+$(call add_test,deb,env -u MAKEFLAGS deploy/deb/build '$(BUILD)' '$(VERSION)')
+$(call add_test,lint/self_test,tests/lint/self_test.sh)
+$(call add_chaos,chaos/users,$(CHAOS_MAIN) --seconds 5 --users own/everything)
+$(call add_chaos,chaos/large,$(CHAOS_MAIN) --seconds 6 --large own/storage)
+$(call add_chaos,chaos/region,$(CHAOS_MAIN) --count 1 region)
+$(call add_chaos,chaos/soak,env SOAK_RATE=500 SOAK_EVERY=5 SOAK_DISK=768 $(CHAOS_MAIN) --count 1 soak)
+# With the seed of CI, these seeds use all five packages. The even seed uses the push worker.
+$(foreach s,20 25,$(call add_chaos,product/$s,tests/chaos/product/main.py $s))
+$(call passed,deb): $(TEST_AIDS)
+$(call passed,failover/20): $(B)/tests/integration/cluster/test_failover $(PROGRAMS)
 	@$(TEST) $@ $< 20
+$(call passed,schedule_year): $(B)/tests/unit/raft_fsm/test_schedule
+	@KTH_FULL_YEAR=1 $(COMPUTE) $<
 
-run-asan run-tsan run-valgrind: run-%:
+WIDE_TESTS := $(HELD_ROWS:%=%_packages) $(WIDE_SCRIPTS) $(if $(RELEASED),,releases) $(SANITIZED) web_apps deb \
+  $(addprefix chaos/,users large region soak) product/20 product/25 failover/20 schedule_year year/365 lint/self_test
+# The benchmarks only have to build.
+ready-check-wide: bytecode $(NODE_TEST_PROGRAMS) $(CHAOS) $(RELEASED) $(BENCH) $(PEER_LOAD)
+run-check-wide: $(call passed,$(WIDE_TESTS) $(LINT_WIDE))
+
+# ---- Sanitizers and the static analyzer ----
+
+run-asan run-valgrind: run-%:
 	+@$(MAKE) VARIANT=$* run-unit
+run-tsan: variant-tsan
+run-analyzer: $(call passed,lint/analyzer)
+
+# ---- The previous release ----
+
+$(foreach c,released current,$(call add_rows,compat/$c,$(call scripts,released_rows) $c))
+$(call add_chaos,product/upgrade,tests/chaos/product/upgrade.sh)
+ready-check-compat: bytecode $(NODE_TEST_PROGRAMS) $(CHAOS) $(RELEASED)
+run-check-compat: $(call passed,rows/compat/released rows/compat/current product/upgrade)
+
+# ---- Frameworks and supervisors, from conda-forge, npm and Debian 13 ----
+
+FRAMEWORKS :=
+add_framework = $(call add_test,frameworks/$(1),$(2))$(eval FRAMEWORKS += frameworks/$(1))
+conda = "`tests/support/environment conda $(1)`"/bin
+$(foreach f,express nextjs nestjs fastapi,$(call add_framework,$f,tests/integration/frameworks/$f.sh))
+$(call add_framework,rails,tests/integration/frameworks/rails.sh deployment examples environments test_command)
+$(call add_framework,django,env KTH_PYTHON=$(call conda,python django gunicorn psycopg)/python3 $(call scripts,django))
+$(call add_framework,greenlets,env KTH_GUNICORN=$(call conda,python gunicorn=25 gevent eventlet)/gunicorn $(call scripts,client_python) greenlets)
+$(call add_framework,oldest_pydantic,env KTH_PYDANTIC===2.11.3 $(call scripts,development) python)
+$(call add_framework,rails_on_debian_13,tests/integration/clients/rails_check.sh)
+$(call add_framework,reloaders,tests/integration/development/reloaders.sh)
+$(call add_framework,supervisors,tests/integration/docs/supervisors.sh)
+$(call add_framework,push,tests/integration/docs/push/run.sh)
+ready-check-frameworks: $(PROGRAMS) $(TEST_AIDS)
+run-check-frameworks: $(call passed,$(FRAMEWORKS))
 
 # ---- The simulator ----
 
@@ -78,10 +122,11 @@ chaos-long: $(PROGRAMS) $(CHAOS)
 
 # ---- Fresh seeds and fuzzing ----
 
+# Each core runs this many rounds, of about a minute each, from its own random seed.
 EXPLORE_ROUNDS ?= 10
 explore:
-	+@$(PARALLEL_MAKE) $(SEEDED)
-	@$(TEST_ENV) tests/explore.sh $(EXPLORE_ROUNDS)
+	+@$(PARALLEL_MAKE) $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/test_teams
+	@seq $(PARALLEL) | $(TEST_ENV) xargs -P 0 -I {} tests/explore.sh $(EXPLORE_ROUNDS)
 	+@for target in $(FUZZERS); do $(MAKE) fuzz T=$$target || exit 1; done
 
 # libFuzzer writes a failing input to the corpus, which `make test` replays. Other new inputs stay in the build directory.

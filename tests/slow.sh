@@ -2,7 +2,7 @@
 # Runs the slow checks that tests/slow.txt lists, and records each pass in that file. `make check-slow` calls this script.
 #
 #   tests/slow.sh DIRECTORY [NAME...]   runs those checks, or all, on the last commit, in a clean checkout under DIRECTORY
-#   tests/slow.sh --stale               warns about the checks that have not passed recently, and always succeeds
+#   tests/slow.sh --stale               warns about the `often` checks that have not passed recently, and always succeeds
 #
 # The stalest check runs first. A check that has passed on this code is skipped, so an interrupted run resumes. If MINUTES is set,
 # no check starts after that many minutes.
@@ -25,26 +25,28 @@ die() {
 
 # has_command COMMIT COMMAND: succeeds if the list has this command at that commit.
 has_command() {
-  grep -qxF -- "$2" <(git show "$1:$list" 2>/dev/null | sed -E 's/^([^ ]+ +){2}//')
+  grep -qxF -- "$2" <(git show "$1:$list" 2>/dev/null | sed -E 's/^([^ ]+ +){3}//')
 }
 
-# age RECORD COMMAND: prints how many commits separate the record from HEAD, which is 0 only for a pass of the same code and command.
+# age RECORD DUE COMMAND: prints how many commits separate the record from HEAD, which is 0 only for a pass of the same code and command.
+# If DUE lists paths, only their code counts.
 age() {
-  local commit=${1%-skipped}
+  local commit=${1%-skipped} subject=(.)
+  [[ $2 != */* ]] || IFS=, read -ra subject <<<"$2"
   if ! git rev-parse -q --verify "$commit^{commit}" >/dev/null 2>&1; then
     echo "$never"
-  elif git diff --quiet "$commit" HEAD -- . ":!$list"; then
-    if [ "$commit" = "$1" ] && has_command "$@"; then echo 0; else echo 1; fi
+  elif git diff --quiet "$commit" HEAD -- "${subject[@]}" ":!$list"; then
+    if [ "$commit" = "$1" ] && has_command "$1" "$3"; then echo 0; else echo 1; fi
   else
     git rev-list --count "$commit...HEAD"
   fi
 }
 
-# Prints AGE NAME COMMAND for each check, the stalest first.
+# Prints AGE NAME DUE COMMAND for each check, the stalest first.
 checks() {
-  local name commit command
-  grep -vE '^(#|$)' "$list" | while read -r name commit command; do
-    echo "$(age "$commit" "$command") $name $command"
+  local name commit due command
+  grep -vE '^(#|$)' "$list" | while read -r name commit due command; do
+    echo "$(age "$commit" "$due" "$command") $name $due $command"
   done | sort -s -k 1,1nr
 }
 
@@ -72,7 +74,7 @@ run_check() {
 }
 
 if [ "${1:-}" = --stale ]; then
-  stale=$(checks | awk -v limit="$stale_commits" '$1 >= limit { print $2 }' | xargs)
+  stale=$(checks | awk -v limit="$stale_commits" '$1 >= limit && $3 == "often" { print $2 }' | xargs)
   [ -z "$stale" ] || echo "WARNING: these slow checks have not passed in the last $stale_commits commits; run make check-slow: $stale"
   exit 0
 fi
@@ -88,14 +90,14 @@ for name; do [[ " $names " == *" $name "* ]] || die "there is no check '$name'; 
 mkdir -p "$directory" && exec {lock}<"$directory" || exit 2
 flock -n "$lock" || die "another run is using $directory"
 # The caller's settings could shorten a check, which would then be recorded as a full pass.
-unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED CHAOS_SEED FUZZ_SECONDS LANGUAGES REUSE_PASSES \
+unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL BUILD VARIANT ONLY MINUTES N SIM_SEED CHAOS_SEED FUZZ_SECONDS LANGUAGES \
   KTH_BUILD KTH_LINT_FILES "${!EXPLORE_@}" "${!SOAK_@}"
 trap 'echo "check-slow: interrupted; run it again to resume"; exit 130' INT TERM
 
 passed=0 failed=0 skipped=0 notes=()
 [ -z "$(git status --porcelain -- . ":!$list")" ] || notes+=('WARNING: your uncommitted changes were not checked')
 for row in "${rows[@]}"; do
-  read -r commits name command <<<"$row"
+  read -r commits name _ command <<<"$row"
   [ $# -eq 0 ] || [[ " $* " == *" $name "* ]] || continue
   if [ "$commits" -eq 0 ]; then
     skipped=$((skipped + 1))

@@ -10,7 +10,6 @@
 uint64_t cluster_id_after(uint64_t cluster_id, uint64_t random)
 {
     uint64_t id = cluster_id + 1 + random % (AFTER_STEP_MAX - 1);
-    /* cppcheck-suppress knownConditionTrueFalse ; the sum can wrap around to 0 */
     return id == 0 ? 1 : id;
 }
 

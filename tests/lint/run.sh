@@ -4,7 +4,6 @@
 #
 #   tests/lint/run.sh [CHECK...]              runs the given checks, or all
 #   tests/lint/run.sh CHECK... -- FILE...     limits the per-file checks to these files
-#   tests/lint/run.sh --tools                 prints a hash that changes if a linter or one of its variables changes
 #
 # `make lint` builds first. BUILD is the build directory (default build), and CC is the compiler (default gcc).
 # shellcheck disable=SC2317 # The checks are called indirectly, by name.
@@ -14,15 +13,12 @@ export LC_ALL=C.UTF-8
 
 build=${BUILD:-build}
 programs=$build/release
-# All clones share the cache. If it is not writable, the build directory takes its place.
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/kathikon/lint
-{ mkdir -p "$cache" && [ -w "$cache" ]; } 2>/dev/null || cache=$build/lint
 cc=${CC:-gcc}
 cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
 only=${KTH_LINT_FILES:-} # The files to check, one per line. `make check-changed` sets this variable.
 
-all_checks='format layers packages headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts cppcheck analyzer'
+all_checks='format layers packages headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts tidy analyzer'
 
 # Prints the project's files that match the given find arguments, one per line. A check that compares files with each other
 # clears `only`.
@@ -62,38 +58,6 @@ one_by_one() {
   each -n 1 -P "$cores" bash -c 'set -o pipefail; "$0" "$1"' "$1"
 }
 
-# Prints a hash of the installed tools, and of the variables that configure them.
-tools() {
-  {
-    type -P "$cc" g++ clang-format clang-tidy-22 cppcheck codespell shellcheck mypy pyflakes3 elixir mix dialyzer go rubocop node mandoc |
-      each stat -L -c '%n %s %Y'
-    env | sed -nE '/^(CPATH|C_INCLUDE_PATH|RUBOCOP_OPTS|SHELLCHECK_OPTS)=/p' | sort
-  } | sha256sum
-}
-
-# unless_passed FUNCTION SETUP: calls the function on each C file listed on stdin, except for the files that have passed before. A stamp
-# records each pass, under a hash of the file, all its headers, the function and the text SETUP.
-unless_passed() {
-  local -x checker=$1 stamps=$cache/passed setup
-  setup="$2 $include_flags $(tools) $(declare -f "$1")"
-  export -f "${1?}" file_key
-  mkdir -p "$stamps" && find "$stamps" -type f -mtime +90 -delete 2>/dev/null
-  one_by_one unless_passed_one
-}
-file_key() {
-  # shellcheck disable=SC2086
-  { echo "$setup" && $cc -std=c23 -D_GNU_SOURCE $include_flags -M "$1" | sed 's/^[^ ]*://; s/\\$//' | xargs tail -v -c +1; } |
-    sha256sum | cut -d ' ' -f 1
-}
-unless_passed_one() {
-  local key
-  key=$(file_key "$1") || return 1
-  [ ! -e "$stamps/$key" ] || { echo reused >>"$tally" && return; }
-  echo checked >>"$tally"
-  "$checker" "$1" || return 1
-  [ "$(file_key "$1")" != "$key" ] || : >"$stamps/$key" # The file may have been edited meanwhile.
-}
-
 # Formatting and clang-tidy's checks differ between versions, and two versions can demand conflicting changes. So these checks run
 # only with one version each.
 is_tested_version() { # PROGRAM MAJOR
@@ -103,7 +67,7 @@ is_tested_version() { # PROGRAM MAJOR
 }
 
 # The other linters, with the Debian 12 versions that the sources pass. Findings from any other version fail only CI.
-declare -A readers=([cppcheck]='cppcheck 2.10' [spelling]='codespell 2.2' [scripts]='shellcheck 0.9' [python]='mypy 1.0' [elixir]='elixir 1.14' [ruby]='rubocop 1.39')
+declare -A readers=([spelling]='codespell 2.2' [scripts]='shellcheck 0.9' [python]='mypy 1.0' [elixir]='elixir 1.14' [ruby]='rubocop 1.39')
 may_fail() { # CHECK
   local reader version
   read -r reader version <<<"${readers[$1]:-}"
@@ -269,16 +233,7 @@ scripts() {
   [ -n "$all" ] || return 0
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
   [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
-  # The result for a script also depends on the files that scripts source, and on ShellCheck's version and settings.
-  local -x script_setup
-  script_setup=$({ tools && { only='' files -name '*.sh' -o -name '*shellcheckrc' | each grep -L '^#!' || true; } | each b2sum &&
-    each sed -n 's/^ *# shellcheck .*source=\([^ ]*\).*/\1/p' <<<"$all" | sort -u | each cat; } | sha256sum)
-  one_by_one scripts_one <<<"$all" && [ -z "$timed" ]
-}
-scripts_one() {
-  local output
-  output=$(tests/support/unless-passed "$1" env "SETUP=$script_setup" shellcheck -x "$1") || { echo "$output" && return 1; }
-  if [[ $output == REUSED:* ]]; then echo reused; else echo checked; fi >>"$tally"
+  each -n 10 -P "$cores" shellcheck -x <<<"$all" && [ -z "$timed" ]
 }
 
 # Finds undefined names and unused imports, and type-checks everything except tests. Each file outside the package is checked separately.
@@ -471,77 +426,30 @@ asserts_one() {
   return 1
 }
 asserts() {
-  { product c | each grep -l KTH_ASSERT || true; } | unless_passed asserts_one "$($cc --version)"
+  { product c | each grep -l KTH_ASSERT || true; } | one_by_one asserts_one
 }
 
-# Both checks for uninitialized variables are disabled, because they are wrong about variables that another file's function fills
-# in. The compilers, valgrind and the asan variant cover those bugs. The check for unused members is disabled because it is wrong
-# about headers.
-cppcheck() {
-  # cppcheck reuses the results of unchanged files, even with other options. A run for a few files must not wait for another clone's lock.
-  local results=$cache/cppcheck
-  [ -z "$only" ] || results=$build/lint/cppcheck
-  results+=/$({ tools && echo "$include_flags" && declare -f cppcheck; } | sha256sum | cut -c 1-16)
-  mkdir -p "$results"
+# Runs clang-tidy without its path-sensitive analyzer, which takes most of the time.
+tidy_one() {
   # shellcheck disable=SC2086
-  product c | each flock "$results" cppcheck --quiet --std=c11 -j "$cores" --enable=warning,style,performance,portability \
-    --inline-suppr --suppress=missingIncludeSystem --suppress=uninitvar --suppress=ctuuninitvar \
-    --suppress=unusedStructMember --error-exitcode=1 --cppcheck-build-dir="$results" \
-    -D_GNU_SOURCE $include_flags
+  clang-tidy-22 --quiet "--checks=$omitted" ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c23 -D_GNU_SOURCE \
+    $include_flags 2>/dev/null
 }
-
-# Runs clang-tidy, including the path-sensitive analyzer. The analyzer spends most of its time on the few functions whose paths it
-# cannot exhaust with any budget. ANALYZER_NODES is that budget for each function; a slow check raises it to clang's default.
-analyzer_one() {
-  # shellcheck disable=SC2086
-  clang-tidy-22 --quiet ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c23 -D_GNU_SOURCE $include_flags \
-    -Xclang -analyzer-config -Xclang "$budget" 2>/dev/null
-}
-analyzer() {
-  local bad=0 settings
-  local -x budget=max-nodes=${ANALYZER_NODES:-30000} header_filter=
-  is_tested_version clang-tidy-22 22 || return $((${ANALYZER_NODES:-0} > 0)) # A skipped slow check must not be recorded as a pass.
-  settings=$(echo "$budget" && clang-tidy-22 --version && only='' files -name .clang-tidy | each tail -v -c +1)
-  product c | unless_passed analyzer_one "$settings" || bad=1
+tidy() {
+  local bad=0
+  local -x omitted=${1--clang-analyzer-*} header_filter=
+  is_tested_version clang-tidy-22 22 || return 0
+  product c | one_by_one tidy_one || bad=1
   # Findings in the older headers that a new test includes do not count.
   header_filter="(^|/)($({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|'))\$"
-  files -path './tests/*.c' | new_only | unless_passed analyzer_one "$settings $header_filter" || bad=1
+  files -path './tests/*.c' | new_only | one_by_one tidy_one || bad=1
   return "$bad"
 }
-
-# The files that decide the result of each costly check. The common inputs include the linters' configuration files.
-common_inputs='^tests/lint/|^Makefile$|^deploy/libraft$|(^|/)[._][^/]*$|\.(cfg|ini|toml)$|package\.json$'
-c_inputs='\.[ch]$'
-declare -A inputs=([format]=$c_inputs [headers]='\.h$' [asserts]=$c_inputs [cppcheck]=$c_inputs [analyzer]=$c_inputs
-  [python]='\.pyi?$|/run$|^client/python/' [elixir]='\.exs?$|^client/elixir/' [ruby]='\.(rb|gemspec)$|Rakefile$|/exe/'
-  [javascript]='\.[cm]?js$' [checkjs]='\.[cm]?[jt]s$|\.json$')
-
-# key_of CHECK: prints a hash of everything that can change the check's result. That includes which of its files count as new.
-key_of() {
-  local names
-  names=$(files ! -name '*.pyc' | grep -E "$common_inputs|${inputs[$1]}")
-  { echo "$1 $cc ${ANALYZER_NODES:-}" && tools && each b2sum /var/lib/dpkg/status <<<"$names" && new_only <<<"$names" 2>&1; } | sha256sum | cut -d ' ' -f 1
+# Runs clang-tidy with all checks.
+analyzer() {
+  tidy ''
 }
 
-# Runs a check, unless it has passed with the same inputs. A pass is not recorded after a skip, or if an input was edited meanwhile.
-run_check() {
-  local key output
-  if [ -n "$only" ] || [ -z "${inputs[$1]:-}" ] || [ ! -e /var/lib/dpkg/status ]; then
-    "$1"
-    return
-  fi
-  key=$(key_of "$1")
-  [ ! -e "$cache/passed/$key" ] || { echo reused >>"$tally" && return; }
-  output=$("$1" 2>&1) || { echo "$output" && return 1; }
-  echo "$output"
-  [[ $output == *MISSING:* || $(key_of "$1") != "$key" ]] || install -D /dev/null "$cache/passed/$key"
-}
-
-[ "$*" != --tools ] || { tools; exit 0; }
-# A check with a cache appends "checked" or "reused" to this file for each lookup.
-tally=$(mktemp) || exit 2
-export tally
-trap 'rm -f -- "$tally"' EXIT
 checks=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do
   checks+=("$1")
@@ -560,12 +468,9 @@ for check in "${checks[@]}"; do
     ;;
   esac
   start=$SECONDS
-  : >"$tally"
-  if output=$(run_check "$check" 2>&1); then
+  if output=$("$check" 2>&1); then
     if grep '^MISSING: ' <<<"$output"; then
       printf 'lint  %-10s skipped\n' "$check"
-    elif [ "$(sort -u "$tally")" = reused ]; then
-      echo "REUSED: lint $check has passed with the same inputs"
     elif [ -z "$only" ]; then
       printf 'lint  %-10s ok%s (%d s)\n' "$check" "${output:+ $output}" $((SECONDS - start))
     fi

@@ -12,15 +12,11 @@ trap 'exit 130' INT TERM
 # In a git hook, these variables would direct the commands for the project's repository to the contributor's repository.
 # shellcheck disable=SC2046 # The output is a list of names.
 unset $(git rev-parse --local-env-vars)
-# The caches start empty, except for the npm packages.
-modules=$(tests/support/environment locked tests/lint/javascript)/node_modules || exit 2
-export XDG_CACHE_HOME=$work/cache
-mkdir -p "$XDG_CACHE_HOME/kathikon" && ln -s "${modules%/*/*}" "$XDG_CACHE_HOME/kathikon/environments"
 
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,require-nodejs,skips,unless-passed} tests/bench/bench.mk "$clean"
+cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,require-nodejs,skips} tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"
@@ -114,10 +110,6 @@ if ! build "$clean" || ! tests=$("$clean/tests/lint/run.sh" 2>&1); then
 fi
 
 grep '^MISSING: ' <<<"$tests"
-
-for check in scripts asserts ruby; do
-  [[ $("$clean/tests/lint/run.sh" $check) == REUSED:* ]] || say "check $check does not report its reused pass"
-done
 
 # fault CHECK DESCRIPTION COMMANDS TEXT: runs COMMANDS in a copy of the clean project, and expects CHECK to fail and print TEXT.
 planted=0
@@ -257,22 +249,15 @@ fault asserts 'an assertion with a side effect' \
   "cp '$PWD/raft_fsm/base/assert.h' raft_fsm/base; add node/main.c '#include \"raft_fsm/base/assert.h\"\nvoid g(int *n);\nvoid g(int *n) { KTH_ASSERT(++*n > 0); }'" \
   'node/main.c: an assertion has a side effect'
 fault asserts 'a failed compilation' "add node/main.c 'KTH_ASSERT(1);'" 'node/main.c'
-fault cppcheck 'a read past the end' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
-fault cppcheck 'the same read again, from the cache' "add node/main.c 'int f(void) { int a[2] = {0}; return a[2]; }'" 'arrayIndexOutOfBounds'
-fault analyzer 'an assertion with a side effect' \
+fault tidy 'an assertion with a side effect' \
   "add node/main.c '#define KTH_ASSERT(c) ((c) ? (void)0 : f(0))\nvoid f(int n);\nvoid f(int n) { KTH_ASSERT(n++ > 0); }'" \
   'bugprone-assert-side-effect'
 fault analyzer 'a null pointer on one path' \
   "add node/main.c 'int f(int n); int f(int n) { int *p = n > 3 ? &n : (int *)0; return *p; }'" 'core.NullDereference'
-fault analyzer 'a null pointer from a header, in a file that passed before' \
-  "sed -i 's/^uint32_t sum_capped.*/&\n#undef UINT32_MAX\n#define UINT32_MAX (*(uint32_t *)0)/' raft_fsm/base/sum.h" \
-  'core.NullDereference'
-fault analyzer 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
-fault analyzer 'recursion in a new test that git tracks' "cp tests/test_old.c tests/test_a.c; git add tests" 'tests/test_a.c:1:5'
-fault analyzer 'a redundant expression in a new header of the tests' \
+fault tidy 'recursion' "add node/main.c 'int f(int n) { return n > 0 ? f(n - 1) : 0; }'" 'misc-no-recursion'
+fault tidy 'recursion in a new test that git tracks' "cp tests/test_old.c tests/test_a.c; git add tests" 'tests/test_a.c:1:5'
+fault tidy 'a redundant expression in a new header of the tests' \
   "cp tests/old.h tests/new.h; sed -i s/old/new/ tests/test_new.c" 'misc-redundant-expression'
-fault scripts 'a stricter configuration, for files that passed before' "add deploy/.shellcheckrc enable=all" 'SC2250'
-fault analyzer 'a stricter configuration, for files that passed before' "sed -i 's/value: 70/value: 1/' .clang-tidy" 'readability-function-size'
 
 "$clean/tests/lint/run.sh" nonsense >/dev/null 2>&1 && say 'an unknown check is accepted'
 add "$clean/node/main.c" '/* Te''h end. */'

@@ -13,7 +13,8 @@ unset MAKEFLAGS MFLAGS MAKELEVEL VARIANT BUILD # The calling make must not confi
 directory=${1:?usage: $0 DIRECTORY [SEEDS] [PLANT...]}
 seeds=${2:-500}
 shift; [ $# -eq 0 ] || shift
-mkdir -p "$directory/tree/build"
+rm -rf -- "$directory/tree"
+mkdir -p "$directory/tree/build/release"
 copy=$(cd "$directory/tree" && pwd)
 plants=$copy/tests/sim/plants.txt
 
@@ -58,15 +59,14 @@ unplant() {
   done < <(find "$copy" -name build -prune -o -name '*.sound' -printf '%P\n')
 }
 
-# Builds PROGRAM with the plant. DEVELOPER=1 lets the other objects come from the compiler cache, but a plant may cause warnings.
+# Builds PROGRAM with the plant. A plant may cause warnings.
 build() { # NAME PROGRAM
-  local file objects='' status=0
+  local file status=0
   for file in $(field "$1" file | sort -u); do
     mv "$copy/$file" "$copy/$file.sound"
     plant "$1" "$file" >"$copy/$file"
-    objects+=" build/release/${file%.c}.o"
   done
-  make -s -C "$copy" DEVELOPER=1 --eval "$objects: WERROR :=" "build/release/$2" >"$log" 2>&1 || status=$?
+  make -s -C "$copy" DEVELOPER=0 "build/release/$2" >"$log" 2>&1 || status=$?
   unplant
   [ "$status" -eq 0 ] || { tail -5 "$log"; exit 2; }
 }
@@ -98,14 +98,14 @@ record() { # NAME SEED
   sed -i -e "/^plant $1\$/,/^\$/ { /^seed /d; /^by /a seed  $2" -e '}' tests/sim/plants.txt
 }
 
-# The objects of an earlier run are reused, except for those that an interruption has left planted.
-unplant
-find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
 cp -a Makefile client deploy docs node raft_fsm rpc tests "$copy"
-# The caller's build has already installed the packages and compiled libraft.
-for part in "${KTH_BUILD:-build/release}"/../{installed,raft,include,libraft.ok}; do
-  [ ! -e "$part" ] || cp -au "$part" "$copy/build"
+# The caller's build has already installed the packages, and compiled libraft and the sound sources, whose copies keep their times.
+built=${KTH_BUILD:-build/release}
+for part in "$built"/../{installed,raft,include,libraft.ok}; do
+  [ ! -e "$part" ] || cp -a "$part" "$copy/build"
 done
+[ ! -d "$built" ] || env -C "$built" find . -path ./logs -prune -o \( -name '*.[od]' -o -name flags \) \
+  -exec cp -a --parents -t "$copy/build/release" {} +
 
 bad=0
 print_row() { printf '%-30s %-18s %-5s %s\n' "$@"; }

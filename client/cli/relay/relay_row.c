@@ -108,7 +108,6 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
     enum kth_status status = row->line.size > 0 ? line_read(row->line, line, &job, err)
                                                 : columns_read(row, line, &job, err);
     if (status != KTH_OK) return status;
-    /* cppcheck-suppress variableScope ; job.trace points into this array */
     uint8_t trace[KTH_TRACE_MAX];
     if (row->line.size > 0) job.trace = trace_decode(row->line, trace);
     /* The cluster would reject the job because of a damaged trace. */

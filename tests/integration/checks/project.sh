@@ -1,7 +1,7 @@
 # Creates a small git repository for the tests of the checks themselves, and makes it the current directory.
 # shellcheck shell=bash source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
-unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL VARIANT BUILD DEVELOPER BASE MINUTES V KTH_BUILD KTH_LINT_FILES REUSE_PASSES
+unset MAKEFLAGS MAKEOVERRIDES MFLAGS MAKELEVEL VARIANT BUILD DEVELOPER BASE MINUTES ONLY V KTH_BUILD KTH_LINT_FILES
 export HOME=$scratch XDG_CACHE_HOME=$scratch/cache XDG_CONFIG_HOME=$scratch/config GIT_CONFIG_GLOBAL=$scratch/gitconfig
 project="$scratch/a project" out=$scratch/out
 git config --global user.name test && git config --global user.email test@example.org && git init -q -b main "$project" || exit 1
@@ -40,7 +40,7 @@ expect_ran() {
 
 # Gives the project the real makefiles, without packages, libraft or releases.
 take_makefiles() {
-  take Makefile tests/{check.mk,slow.mk,bench/bench.mk,run.sh,report.sh,support/{skips,unless-passed}}
+  take Makefile tests/{check.mk,slow.mk,bench/bench.mk,run.sh,report.sh,support/skips}
   for script in deploy/{install-deps,libraft} tests/releases/build; do write "$script" '#!/bin/sh'; done
   mkdir -p client/include/kathikon && touch client/include/kathikon/kathikon.h
 }

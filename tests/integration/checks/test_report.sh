@@ -30,21 +30,10 @@ expect_totals '2 passed, 0 failed, 1 skipped'
 expect_text "$out" 'REUSED: 1 of the tests'
 passed 'the next run repeats only the failures'
 
-# in_new_clone GOAL...: runs each goal with one deterministic test in place of its own tests, after deleting the stamps.
-write tests/unit/raft_fsm/test_search.c 'int main(void) { return 0; }'
-mkdir tests/golden
-write only-search '#!/bin/sh' 'case $* in *run-*) exec make VARIANT=debug build/debug/logs/tests/unit/raft_fsm/test_search.log ;; esac'
-in_new_clone() {
-  rm -rf build/debug/logs
-  for goal; do succeeds tests/report.sh make "$goal" SIDE_BY_SIDE=./only-search COVERED=; done
-}
-in_new_clone check && expect_totals '1 passed, 0 failed, 0 skipped'
-in_new_clone check && expect_totals '0 passed, 0 failed, 1 skipped'
-expect_text "$out" 'REUSED: 1 of the tests'
-for goal in test coverage; do
-  in_new_clone check $goal && expect_totals '1 passed, 0 failed, 0 skipped'
-done
-passed "another clone's pass counts as skipped, and neither make test nor make coverage reuses it"
+cp tests/unit/raft_fsm/test_{good,warning}.c && echo 'static int unused;' >>tests/unit/raft_fsm/test_warning.c
+succeeds "${unit[@]}" DEVELOPER=0
+fails "${unit[@]}"
+passed 'an object from a plain make does not hide its warning from the checks'
 
 take .ci/run
 write Makefile 'test: build/release/logs/first.log' 'check: build/release/logs/second.log' \

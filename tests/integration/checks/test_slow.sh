@@ -5,7 +5,8 @@
 take tests/slow.sh
 write check '#!/bin/sh' 'echo "$1$SOAK_MINUTES" >>"$RAN"' '[ ! -e "$HOME/$1" ] || . "$HOME/$1"'
 commit
-write tests/slow.txt "recent  $(git rev-parse HEAD)  ./check recent" 'first  never  ./check first' 'second  0123456789ab  ./check second'
+write tests/slow.txt "recent  $(git rev-parse HEAD)  often  ./check recent" 'first  never  often  ./check first' \
+  'second  0123456789ab  often  ./check second'
 commit
 echo code >code && commit
 
@@ -62,7 +63,7 @@ git diff -U0 tests/slow.txt | matches '^+second' && fail 'a check with a missing
 echo 'echo "SKIPPED: a part"' >"$HOME/second"
 succeeds tests/slow.sh build/slow second
 expect_text "$out" '0 passed, 0 failed, 1 skipped'
-expect_text tests/slow.txt '-skipped  ./check second'
+expect_text tests/slow.txt '-skipped  often  ./check second'
 succeeds tests/slow.sh build/slow
 expect_ran 'second second recent second'
 rm "$HOME/second"
@@ -71,10 +72,27 @@ succeeds tests/slow.sh build/slow
 expect_ran second
 passed 'a missing part fails a check, a skipped part is recorded, and either check runs again until it passes'
 
+write tests/slow.txt 'release  never  release  ./check release' 'part  never  docs/a,docs/b  ./check part'
+commit
+succeeds tests/slow.sh --stale
+[ ! -s "$out" ] || fail "CI warns about a check that is due only before a release: $(cat "$out")"
+succeeds tests/slow.sh build/slow
+expect_ran 'release part'
+write docs/other text && commit
+succeeds tests/slow.sh build/slow
+expect_ran release
+write docs/b text && commit
+succeeds tests/slow.sh build/slow
+expect_ran 'part release'
+passed 'a check with a subject runs again only after that subject has changed'
+
 cd "$root" || exit 1
+for path in $(awk '/^[a-z]/ && $3 !~ /^(often|release)$/ { gsub(",", " ", $3); print $3 }' tests/slow.txt); do
+  [ -e "$path" ] || fail "tests/slow.txt names the unknown path $path"
+done
 make -pq help >"$scratch/rules"
 targets=$(sed -nE 's/^[^#]* make(( [a-z0-9-]+)+)( .*|$)/\1/p' tests/slow.txt)
 for target in ${targets:?}; do
   grep -q "^$target:" "$scratch/rules" || fail "tests/slow.txt names the unknown target $target"
 done
-passed 'the targets of tests/slow.txt exist'
+passed 'the paths and targets of tests/slow.txt exist'

@@ -17,6 +17,6 @@ job_of() {
 diff <(job_of '.steps[].run // empty') <(workflow_commands) || fail 'the checks of new machines read other commands than GitHub does'
 [ "$(workflow_commands | tail -n 2 | paste -sd ,)" = 'make run,make test' ] || fail "the workflow does not run the README's commands"
 [ "$(workflow_packages)" = make,git,ca-certificates ] || fail "the workflow installs packages that make must install: $(workflow_packages)"
-diff <(job_of '.strategy.matrix.suite[]') <(sed -n 's/.*new_machine_check.sh -s \([a-z]*\) -w$/\1/p' "$root/tests/slow.txt") ||
+diff <(job_of '.strategy.matrix.suite | join(" ")') <(sed -n 's/.* for suite in \([a-z ]*\); .* -w; done$/\1/p' "$root/tests/slow.txt") ||
   fail 'the slow checks run on other systems than the workflow'
 passed 'the checks of new machines share the commands and the systems of the workflow'

@@ -3,7 +3,7 @@
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 cd "$root" || exit 1
-hash zsh || fail 'zsh is not installed: run deploy/install-deps'
+hash zsh || fail 'zsh is not installed: run deploy/install-deps --wide'
 
 # An interactive zsh has no comments by default, so it passes their words to the command as arguments.
 for page in README.md client/{python,javascript,ruby,go,elixir}/README.md $(find docs -name '*.md'); do

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs a user's first command on a fresh Debian system that has make and git but no compiler. `make check` includes this
-# test when run as root.
+# Runs a user's first command on a fresh Debian system that has make and git but no compiler. The slow check `debian` runs
+# this script, which needs root.
 #
 #   tests/integration/packaging/new_machine_check.sh [-s SUITE] [-u USER] [-a] [-w | COMMAND...]
 #
