@@ -6,8 +6,10 @@
 here=$root/tests/integration/development
 
 python() {
-  local prefix
-  prefix=$("$root/tests/support/environment" conda 'python>=3.11' "pydantic${KTH_PYDANTIC:->=2.14,<3}" pytest freezegun) || return 1
+  local packages prefix
+  mapfile -t packages < <(grep '^[^#]' "$root/tests/integration/third_party/conda.txt")
+  [ -z "${KTH_PYDANTIC:-}" ] || packages=(python "pydantic$KTH_PYDANTIC" pytest freezegun)
+  prefix=$("$root/tests/support/environment" conda "${packages[@]}") || return 1
   cp "$here"/*.py "$root/client/examples/collector.py" . && cat frozen.py >>conftest.py &&
     [ "$(unless_hung "$prefix/bin/python" shipping.py)" = 2030 ] &&
     unless_hung "$prefix/bin/python" -m pytest -q &&
@@ -16,7 +18,8 @@ python() {
 
 zod() {
   local prefix valid invalid
-  prefix=$("$root/tests/support/environment" npm zod@4) && ln -s "$prefix/node_modules/zod" node_modules || return 1
+  prefix=$("$root/tests/support/environment" locked "$root/tests/integration/third_party") &&
+    ln -s "$prefix/node_modules/zod" node_modules || return 1
   valid=$("$kathikon" enqueue remind --args '{"at": "2030-01-02T00:00:00Z"}')
   invalid=$("$kathikon" enqueue remind --args '{"at": "soon"}')
   node reminders.mjs &

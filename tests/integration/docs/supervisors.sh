@@ -4,7 +4,7 @@
 if [ -z "${KTH_SUPERVISORS:-}" ]; then
   environment=$(dirname "${BASH_SOURCE[0]}")/../../support/environment
   conda=$("$environment" conda python=3.13 uvicorn fastapi) && npm=$("$environment" npm nodemon@3 pm2@7) &&
-    "$environment" npm knex@3 pg@8 axios@1 >/dev/null || exit 1
+    "$environment" locked "$(dirname "${BASH_SOURCE[0]}")/../third_party" >/dev/null || exit 1
   KTH_SUPERVISORS=$conda/bin:$npm/node_modules/.bin exec unshare -n "$0" "$@"
 fi
 ip link set lo up || exit 1

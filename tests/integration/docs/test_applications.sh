@@ -5,7 +5,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../clients/parts.sh"
 # shellcheck source=tests/integration/shell/postgres.sh
 . "$root/tests/integration/shell/postgres.sh"
-[ "$*" = rails ] || packages=$("$root/tests/support/environment" npm knex@3 pg@8 axios@1) || fail 'cannot install Knex'
+[ "$*" = rails ] || packages=$("$root/tests/support/environment" locked "$root/tests/integration/third_party") || fail 'cannot install Knex'
 speed_up_runtimes
 export PYTHONPATH=$root/client/python PYTHONDONTWRITEBYTECODE=1 RUBYLIB=$root/client/ruby/lib PATH=$build:$PATH
 export PGDATABASE=postgres DATABASE_URL='postgresql:///postgres?pool=20'

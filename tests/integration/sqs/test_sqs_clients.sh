@@ -3,7 +3,7 @@
 # Debian, and the AWS SDK for JavaScript from npm.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # npm needs the network, so it installs the locked SDK before the test isolates itself. No code of the SDK runs here.
-sdk=$("$here/../../support/environment" locked "$here/javascript") || exit 1
+sdk=$("$here/../../support/environment" locked "$here/../third_party") || exit 1
 nodejs=$(command -v node) # common.sh puts /usr/bin first, which may have an older Node.js.
 # shellcheck source=tests/integration/sqs/common.sh
 . "$here/common.sh"
