@@ -7,7 +7,6 @@ import os
 import re
 import signal
 import subprocess
-import time
 from pathlib import Path
 
 from holds import Holds
@@ -31,7 +30,6 @@ OVERDUE_SECONDS = 30  # for which a job keeps its lease after its time limit
 HOUR = 3600  # seconds: a grace time or backoff that no row outlasts
 YEAR_MS = 365 * 24 * HOUR * 1000
 BULK_JOBS = 1000  # in one request
-OTHER_ENTRIES_MAX = 30  # log entries for a worker's session, claims, heartbeats and resent requests
 RUNTIMES = {path.stem: path for path in sorted((HERE / "runtimes").iterdir()) if path.suffix in HOW}
 
 
@@ -88,6 +86,7 @@ class Run:
         self.started = self.folder / "started"  # a handler writes the id of what runs into it
         self.jobs = []  # (name, id)
         self.batch = {}  # the field that makes a new job a member of the row's batch
+        self.lease_ms = row.get("lease_ms", round(row.get("leases", 1) * LEASE * 1000))
         self.env = {"CONCURRENCY": CONCURRENCY, **row.get("env", {})}
         if row.get("short_session"):
             self.env["KATHIKON_SESSION_TTL_MS"] = LEASE * 1000
@@ -108,7 +107,7 @@ class Run:
         node, queue = self.place(name)
         args = self.row.get("args_text", {})
         job = {"worker": name.partition("@")[0], "queue": queue, "args_text": args if isinstance(args, str) else args.get(name, "{}"),
-               "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.row.get("lease_ms", LEASE * 1000), **self.batch, **more}
+               "max_attempts": self.row.get("max_attempts", 2), "lease_ms": self.lease_ms, **self.batch, **more}
         if "group" in self.row:
             job["group"] = self.row["group"]
         if self.row.get("scheduled"):
@@ -388,7 +387,7 @@ class BacklogRun(Run):
         await self.node.call("PATCH", f"/v1/queues/{self.queue}", {"backoff": "fixed", "backoff_base_ms": HOUR * 1000})
         for group in self.row["backlog"]:
             job = {"worker": group["name"], "queue": self.queue, "args_text": "{}", "max_attempts": group.get("max_attempts", 2),
-                   "lease_ms": self.row.get("lease_ms", LEASE * 1000)}
+                   "lease_ms": self.lease_ms}
             await self.node.call("POST", "/v1/jobs/enqueue", {"jobs": [job] * group["count"]})
 
     async def fault_of_counts(self, limits):
@@ -456,33 +455,28 @@ class BacklogRun(Run):
 
 
 class GrowingBatchRun(Run):
-    """A row whose job adds members to its own batch. It has a separate node, so that its log entries can be counted."""
+    """A row whose job adds members to its own batch."""
 
-    first_index = 0
-    began = 0.0
-
-    async def log_index(self) -> int:
-        return (await self.node.call("GET", "/v1/cluster"))["applied_index"]
-
-    async def prepare(self) -> None:
-        await super().prepare()
-        self.began, self.first_index = time.monotonic(), await self.log_index()
+    async def insertion_times(self) -> set[int]:
+        """Returns the times of the log entries that added the members. All commands of an entry have the same time."""
+        path, cursor, times = f"/v1/jobs?queue={self.queue}-2&state=available&limit={BULK_JOBS}", "", set()
+        while True:
+            page = await self.node.call("GET", path + cursor)
+            times.update(job["inserted_at_ms"] for job in page["jobs"])
+            if not page["cursor"]:
+                return times
+            cursor = f"&cursor={page['cursor']}"
 
     async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
-        added, entries = self.row["adds"], await self.log_index() - self.first_index
+        added, entries = self.row["adds"], len(await self.insertion_times())
         requests = math.ceil(added / BULK_JOBS)
-        ticks = 2 * (time.monotonic() - self.began)  # An idle leader and the worker's polls each write up to one entry a second.
-        if len(proxy.enqueues) != requests or entries - ticks > requests + 1 + OTHER_ENTRIES_MAX:  # One entry completes the job.
+        if len(proxy.enqueues) != requests or entries > requests:
             return f"{added} members took {len(proxy.enqueues)} requests and {entries} log entries"
         batch = await self.node.call("GET", f"/v1/batches/{self.batch['batch']}")
         waiting = (await self.node.call("GET", f"/v1/queues/{self.queue}-2"))["counts"]["available"]
         if (batch["members"], batch["completed"], waiting) != (added + 1, 1, added):
             return f"{waiting} jobs are waiting, and the batch is {batch}"
         return await super().fault_of_rest(proxy, worker)
-
-    async def play(self) -> str:
-        async with cluster(1, self.folder) as [self.node]:
-            return await super().play()
 
 
 class RaisingRun(Run):
