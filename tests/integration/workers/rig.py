@@ -4,6 +4,7 @@ import argparse
 import asyncio
 import json
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -27,6 +28,7 @@ PRODUCERS = {path.stem: path for path in (HERE / "producers").iterdir() if path.
 TESTERS = {path.stem: path for path in (HERE / "testers").iterdir() if path.suffix in HOW}
 # The arguments that select another kind of I/O in a producer. Only Debian's Python has the libraries for green threads.
 VARIANTS = {"python": ["asyncio"] if os.environ.get("KTH_PYTHON") else ["asyncio", "eventlet", "gevent"]}
+RAMP_SECONDS = 0.5  # between the starts of the first rows, whose interpreters would otherwise all load at once
 
 
 def compile_c(path, program):
@@ -65,41 +67,57 @@ def variants(runtime, row):
     return [runtime, *(f"{runtime} {variant}" for variant in VARIANTS.get(runtime, []) if row.get("variants"))]
 
 
-async def judge(node, runtime, row, folder, gate):
+async def judge(node, runtime, row, folder):
     """Runs one row. Returns the runtime, the row's name, the failure message (empty if the row passed) and the seconds taken."""
-    async with gate:
-        began = time.monotonic()
-        if "token_file" in row:
-            run = TokenRun(node, runtime, row, folder, producer_command(runtime, folder))
-        elif "settings" in row and "steps" in row:
-            run = SettingsRun(node, runtime, row, folder, producer_command(runtime, folder))
-        elif "leader" in row:
-            run = LeaderRun(node, runtime, row, folder, producer_command(runtime, folder))
-        elif "calls" in row:
-            run = CallRun(node, runtime, row, folder, producer_command(runtime, folder))
-        elif "steps" in row:
-            run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
-        elif "helper" in row:
-            path = TESTERS[runtime]
-            run = TesterRun(runtime, row, folder, [*HOW[path.suffix], path if HOW[path.suffix] else folder / f"{runtime}-tester"])
-        elif "pools" in row:
-            run = (ClustersRun if "second" in row else PoolRun)(node, runtime, row, folder)
-        elif "busy" in row:
-            run = (MovingRun if "moves" in row else BusyRun)(node, runtime, row, folder)
-        elif "raises" in row:
-            run = RaisingRun(node, runtime, row, folder)
-        elif "adds" in row:
-            run = GrowingBatchRun(node, runtime, row, folder)
-        else:
-            run = (BacklogRun if "backlog" in row else FullRun if "full" in row else Run)(node, runtime, row, folder)
-        try:
-            fault = await run.play()
-        except Exception as error:  # of the rig, or a node that is gone: a row that cannot be judged has not passed
-            fault = f"{type(error).__name__}: {error}"
-        return runtime, row["name"], fault, time.monotonic() - began
+    began = time.monotonic()
+    if "token_file" in row:
+        run = TokenRun(node, runtime, row, folder, producer_command(runtime, folder))
+    elif "settings" in row and "steps" in row:
+        run = SettingsRun(node, runtime, row, folder, producer_command(runtime, folder))
+    elif "leader" in row:
+        run = LeaderRun(node, runtime, row, folder, producer_command(runtime, folder))
+    elif "calls" in row:
+        run = CallRun(node, runtime, row, folder, producer_command(runtime, folder))
+    elif "steps" in row:
+        run = (ManagementRun if any(step[0] == "call" for step in row["steps"]) else ProducerRun)(node, runtime, row, folder, producer_command(runtime, folder))
+    elif "helper" in row:
+        path = TESTERS[runtime]
+        run = TesterRun(runtime, row, folder, [*HOW[path.suffix], path if HOW[path.suffix] else folder / f"{runtime}-tester"])
+    elif "pools" in row:
+        run = (ClustersRun if "second" in row else PoolRun)(node, runtime, row, folder)
+    elif "busy" in row:
+        run = (MovingRun if "moves" in row else BusyRun)(node, runtime, row, folder)
+    elif "raises" in row:
+        run = RaisingRun(node, runtime, row, folder)
+    elif "adds" in row:
+        run = GrowingBatchRun(node, runtime, row, folder)
+    else:
+        run = (BacklogRun if "backlog" in row else FullRun if "full" in row else Run)(node, runtime, row, folder)
+    try:
+        fault = await run.play()
+    except Exception as error:  # of the rig, or a node that is gone: a row that cannot be judged has not passed
+        fault = f"{type(error).__name__}: {error}"
+    return runtime, row["name"], fault, time.monotonic() - began
 
 
-def chosen_rows(names):
+async def count_failures(node, runs, folder):
+    """Judges pairs of a runtime and a row, AT_ONCE at a time. The longest rows start first."""
+    mixed = random.Random(0).sample(runs, len(runs))  # Neighboring rows are alike, so the costly ones would all run together.
+    pending = iter(sorted(mixed, key=lambda run: -run[1].get("waits", 0)))
+
+    async def lane(number):
+        await asyncio.sleep(number * RAMP_SECONDS)
+        failures = 0
+        for run in pending:
+            runtime, name, fault, took = await asyncio.create_task(judge(node, *run, folder))  # A task has its own held_level.
+            failures += bool(fault)
+            print(f"{'FAILED' if fault else 'ok':8}{runtime:17}{name:28}{took:5.1f} s  {fault}", flush=True)
+        return failures
+
+    return sum(await asyncio.gather(*map(lane, range(min(AT_ONCE, len(runs))))))
+
+
+def chosen_rows(names, wide):
     rows = [row for file in ("producer_rows.json", "management_rows.json", "tester_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     rows += [{"pools": True, "only": list(PRODUCERS), **row} for row in json.loads((HERE / "pool_rows.json").read_text())]
     rows += [{"calls": True, **row} for row in json.loads((HERE / "call_rows.json").read_text())]
@@ -109,7 +127,7 @@ def chosen_rows(names):
     unknown = set(names) - {row["name"] for row in rows}
     if unknown:
         sys.exit(f"no such row: {', '.join(sorted(unknown))}; there are: {', '.join(row['name'] for row in rows)}")
-    return [row for row in rows if not names or row["name"] in names]
+    return [row for row in rows if (row["name"] in names if names else row.get("wide", False) == wide)]
 
 
 def concerns(runtime, row):
@@ -126,13 +144,14 @@ def concerns(runtime, row):
 
 async def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("rows", nargs="*", metavar="ROW", help="the names of rows; all without one")
+    parser.add_argument("rows", nargs="*", metavar="ROW", help="the names of rows; by default, all rows that are not wide")
+    parser.add_argument("--wide", action="store_true", help="run the wide rows instead of the others")
     parser.add_argument("--runtime", action="append", choices=list(RUNTIMES), help="only this one; may be repeated")
     parser.add_argument("--keep", action="store_true", help="keep the logs of all workers, and say where")
     parser.add_argument("--level", type=int, help="hold the clusters at this feature level, and omit the tester rows, which start their own nodes")
     chosen = parser.parse_args()
     held_level.set(chosen.level)
-    rows = [row for row in chosen_rows(chosen.rows) if not chosen.level or ("helper" not in row and row.get("level", 0) <= chosen.level)]
+    rows = [row for row in chosen_rows(chosen.rows, chosen.wide) if not chosen.level or ("helper" not in row and row.get("level", 0) <= chosen.level)]
     folder = Path(tempfile.mkdtemp(prefix="kathikon-workers-"))
     for name in chosen.runtime or RUNTIMES:
         if compiles := {".c": compile_c, ".ex": compile_elixir, ".go": compile_go}.get(RUNTIMES[name].suffix):
@@ -145,14 +164,10 @@ async def main():
     bad = 0
     try:
         async with cluster(1, folder) as [node]:
-            gate, waiting_gate = asyncio.Semaphore(AT_ONCE), asyncio.Semaphore(AT_ONCE)
-            runs = [judge(node, variant, row, folder, waiting_gate if row.get("waits") else gate)
-                    for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row) for variant in variants(runtime, row)]
-            for run in asyncio.as_completed(runs):
-                runtime, name, fault, took = await run
-                word = "FAILED" if fault else "ok"
-                bad += bool(fault)
-                print(f"{word:8}{runtime:17}{name:28}{took:5.1f} s  {fault}", flush=True)
+            runs = [(variant, row) for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row)
+                    for variant in variants(runtime, row)]
+            waiting, others = [run for run in runs if run[1].get("waits")], [run for run in runs if not run[1].get("waits")]
+            bad = sum(await asyncio.gather(count_failures(node, waiting, folder), count_failures(node, others, folder)))
     finally:
         if chosen.keep or bad:
             print(f"kept: {folder}")
