@@ -31,8 +31,8 @@ tls() {
       {:error, error} -> raise "#{error.reason}: #{inspect(error.message)}"
     end'
   compile && export ERL_LIBS=$scratch/build/lib && check_tls 'unavailable: .*key.*usage' elixir -e "$enqueue" || return 1
-  KATHIKON_URL=http://${node_http[secret]} KATHIKON_TOKEN=kth_secret KATHIKON_TIMEOUT=$((2 * factor))s elixir -e "$enqueue" 2>"$scratch/refused"
-  expect_text "$scratch/refused" 'so the access token was not sent; if it uses TLS, specify https://'
+  KATHIKON_URL=http://${node_http[secret]} KATHIKON_TOKEN=kth_secret \
+    expect_rejection 'so the access token was not sent; if it uses TLS, specify https://' elixir -e "$enqueue"
   id=$("$kathikon" enqueue w --args '{}') || return 1
   elixir -e 'defmodule :w do
     use Kathikon.Worker

@@ -14,25 +14,35 @@ start_other_service() {
   within 30 listens "$port" || fail 'the server does not start'
 }
 
+# expect_rejection PATTERN COMMAND...: the command must fail with an error that matches PATTERN. A client retries a failed handshake, and
+# reports the error only at its timeout. That timeout can pass before the first handshake has ended, so it doubles until the test hangs.
+expect_rejection() {
+  local seconds
+  for ((seconds = factor; seconds <= 64 * factor; seconds *= 2)); do
+    KATHIKON_TIMEOUT=${seconds}s "${@:2}" </dev/null >"$scratch/said" 2>&1 && fail "the call succeeded: $(cat "$scratch/said")"
+    grep -qi "$1" "$scratch/said" && return 0
+  done
+  fail "the error does not match '$1': $(cat "$scratch/said")"
+}
+
 # check_server_names CERTS COMMAND...: the command, which must trust the CA in the directory CERTS, sends its access token to a server of
 # that CA only if the server's certificate names the dialed host. Otherwise, its error names both sides.
 check_server_names() {
-  local certs=$1 host names outcome token seconds
-  token=$("$kathikon" token)
+  local certs=$1 host names outcome
+  local -x KATHIKON_NODES KATHIKON_URL KATHIKON_TOKEN
+  KATHIKON_TOKEN=$("$kathikon" token)
   while read -r host names outcome; do
     pick_port
     start_other_service "$certs" "$names"
-    # The client retries until its timeout. On a busy machine, a short one can pass before the first handshake has ended.
-    for seconds in $((1 + factor)) $((5 * factor)) $((15 * factor)); do
-      KATHIKON_NODES=$host:$port KATHIKON_URL=https://$host:$port KATHIKON_TOKEN=$token KATHIKON_TIMEOUT=${seconds}s "${@:2}" \
-        </dev/null >"$scratch/said" 2>&1
-      if grep -aqF "$token" "$scratch/received" || grep -q 'but must name' "$scratch/said"; then break; fi
-    done
+    KATHIKON_NODES=$host:$port KATHIKON_URL=https://$host:$port
     if [ "$outcome" = accepted ]; then
-      within 30 grep -aqF "$token" "$scratch/received" || fail "$names is rejected for $host: $(cat "$scratch/said")"
+      KATHIKON_TIMEOUT=1h "${@:2}" </dev/null >"$scratch/said" 2>&1 &
+      within 60 grep -aqF "$KATHIKON_TOKEN" "$scratch/received" || fail "$names is rejected for $host: $(cat "$scratch/said")"
+      kill -KILL $!
+      wait $! 2>/dev/null
     else
-      grep -aqF "$token" "$scratch/received" && fail "$names got the access token for $host"
-      grep -q "is for .*wiki.example.org.*, but must name $host or node-N.kathikon" "$scratch/said" || fail "$(cat "$scratch/said")"
+      expect_rejection "is for .*wiki.example.org.*, but must name $host or node-N.kathikon" "${@:2}"
+      grep -aqF "$KATHIKON_TOKEN" "$scratch/received" && fail "$names got the access token for $host"
     fi
     kill "$other_service"
     wait "$other_service" 2>/dev/null
