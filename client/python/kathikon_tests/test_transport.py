@@ -309,10 +309,11 @@ class BlockingTest(Case):
         found = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", node.node.port)) for node in (hanging, healthy)]
         self.addCleanup(healthy.stop)
         transport = self.nodes(hanging)
+        self.enterContext(mock.patch("kathikon._transport.connections.FRESH_TIMEOUT", HANG))  # the short call has no time to connect
         with mock.patch.object(socket, "getaddrinfo", return_value=found):
             self.call_twice_at_once(transport)
-            with contextlib.suppress(OutcomeUnknown):
-                self.call(transport, "POST", "/x", {}, timeout=1.0)
+            with self.assertRaises(OutcomeUnknown):
+                self.call(transport, "POST", "/x", {}, timeout=SHORT)
             self.assertEqual(self.call(transport, "POST", "/x", {}), {"here": 2})
         self.assertLessEqual(len(hanging.requests), 3)
 
