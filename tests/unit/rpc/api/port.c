@@ -9,6 +9,7 @@
 #include "rpc/client/os.h"
 #include "tests/support/hang.h"
 #include "tests/support/test.h"
+#include "tests/support/use_virtual_clock.h"
 
 struct port port;
 static uv_timer_t tick;

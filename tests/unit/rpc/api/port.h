@@ -1,4 +1,5 @@
-/* port.h - The HTTP API in front of a fake node. The API runs only while a function here waits. */
+/* port.h - The HTTP API in front of a fake node. The API runs only while a function here waits.
+ * port.c puts every test in this directory on the virtual clock. */
 #ifndef KTH_TESTS_UNIT_RPC_API_PORT_H
 #define KTH_TESTS_UNIT_RPC_API_PORT_H
 

@@ -61,7 +61,7 @@ static int start(void **state)
 
 static bool invites(const char *request)
 {
-    port.node_state.alive_ms = os_now_ms() + hang_ms(); /* The request may be slow. */
+    port.node_state.alive_ms = os_now_ms();
     return strstr(port_ask(request, "", "", 200), "\r\nKathikon-Direct: true\r\n") != NULL;
 }
 

@@ -7,7 +7,6 @@
 #include "rpc/client/os.h"
 #include "rpc/wire/message.h"
 #include "tests/support/test.h"
-#include "tests/support/use_virtual_clock.h"
 
 #define HELD_COUNT 1100u /* More than a channel carries. */
 
