@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the Elixir package: its own tests, TLS, its documented examples in a fresh `mix new` project, and a
 # Mix release. It uses the first Elixir on PATH.
-# Arguments select parts by name.
+# Arguments are `core`, `wide` or names of parts.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 speed_up_runtimes
@@ -112,5 +112,6 @@ has_lines() { # COUNT PATTERN
   [ "$(grep -c "$2" ledger)" -eq "$1" ]
 }
 
-[ $# -gt 0 ] || set -- versions suite tls pages release
+core=(suite pages)
+wide=(versions tls release)
 run_parts "$@"

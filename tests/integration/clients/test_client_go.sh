@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Go package: its own tests under the race detector, its documented examples in a new module, the other ways to install it,
-# and a realistic application. Arguments select parts by name. The tests use the first Go on the PATH, and no network.
+# and a realistic application. Arguments are `core`, `wide` or names of parts. The tests use the first Go on the PATH, and no network.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 export HOME=$scratch GOPROXY=off GOTOOLCHAIN=local GOWORK=off GOSUMDB=off GOFLAGS='-modcacherw -trimpath -count=1'
@@ -79,5 +79,6 @@ application() {
   wait "$shop" || fail 'the application did not shut down gracefully'
 }
 
-[ $# -gt 0 ] || set -- suite tls pages application
+core=(suite pages)
+wide=(tls application)
 run_parts "$@"

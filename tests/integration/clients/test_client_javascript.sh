@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the JavaScript package: its own tests, TLS, bundlers, its documented examples, and its type declarations. Arguments select
-# parts by name.
+# Tests the JavaScript package: its own tests, TLS, bundlers, its documented examples, and its type declarations. Arguments are
+# `core`, `wide` or names of parts.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 # shellcheck source=tests/integration/clients/javascript/service/check.sh
@@ -111,5 +111,6 @@ versions() {
   grep -qF "\"version\": \"${version/\~/-}\"" "$root/client/javascript/package.json"
 }
 
-[ $# -gt 0 ] || set -- versions generated suite tls trust ipv6 pages recipes bundled types
+core=(suite types pages recipes)
+wide=(versions generated tls trust ipv6 bundled)
 run_parts "$@"

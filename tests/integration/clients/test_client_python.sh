@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the Python package: its own tests, TLS, web frameworks, its documented examples, and its type declarations. Arguments select
-# parts by name. KTH_PYTHON selects the interpreter, which needs Django and pytest.
+# Tests the Python package: its own tests, TLS, web frameworks, its documented examples, and its type declarations. Arguments are
+# `core`, `wide` or names of parts. KTH_PYTHON selects the interpreter, which needs Django and pytest.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
 # shellcheck source=tests/integration/shell/postgres.sh
@@ -126,5 +126,6 @@ versions() {
   grep -qxF "__version__ = \"${version/\~dev/.dev0}\"" "$root/client/python/kathikon/__init__.py"
 }
 
-[ $# -gt 0 ] || set -- versions suite pytest tls pages servers greenlets recipes django connections types
+core=(suite types pages recipes django)
+wide=(versions pytest tls servers greenlets connections)
 run_parts "$@"

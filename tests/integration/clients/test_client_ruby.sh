@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tests the Ruby package: its own tests, TLS, Rails, its documented examples, and the built gem. Arguments select parts
-# by name. The tests use the first Ruby on the PATH. The `rails` parts need Rails, so the default list omits
+# Tests the Ruby package: its own tests, TLS, Rails, its documented examples, and the built gem. Arguments are `core`, `wide` or
+# names of parts. The tests use the first Ruby on the PATH. The `rails` parts need Rails, so both lists omit
 # them for a Ruby that is not Debian's and lacks it.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
@@ -75,12 +75,12 @@ bundler() {
     "$GEM_HOME/bin/kathikon-ruby" --help | grep -q concurrency
 }
 
-if [ $# -eq 0 ]; then
-  set -- suite tls pages gem bundler
-  if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
-    set -- "$@" rails rails_steps rails_queues rails_keys rails_continuations
-  else
-    echo "MISSING: Rails is not tested, because $(command -v ruby) does not have it"
-  fi
+core=(suite pages)
+wide=(tls gem bundler)
+if [ "$(command -v ruby)" -ef /usr/bin/ruby ] || ruby -e 'gem "railties"' 2>/dev/null; then
+  core+=(rails)
+  wide+=(rails_steps rails_queues rails_keys rails_continuations)
+elif [[ ${1:-core} =~ ^(core|wide)$ ]]; then
+  echo "MISSING: Rails is not tested, because $(command -v ruby) does not have it"
 fi
 run_parts "$@"
