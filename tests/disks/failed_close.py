@@ -111,8 +111,8 @@ class SpoolWriters(StoreTest):
         (self.directory / "main.go").write_text(GO_PRODUCER)
         module = "kathikon.example/kathikon.git/client/go"
         (self.directory / "go.mod").write_text(f'module producer\ngo 1.19\nrequire {module} v0.0.0\nreplace {module} => "{ROOT}/client/go"\n')
-        self.output_of("env", "-C", self.directory, "go", "build", "-trimpath", "-o", "producer", "main.go",
-                       GOCACHE=self.output_of("tests/support/go-cache"), GOPROXY="off", GOWORK="off", HOME=str(self.directory))
+        self.output_of("env", "-C", self.directory, *self.output_of("tests/support/go-settings").splitlines(),
+                       "go", "build", "-o", "producer", "main.go", HOME=str(self.directory))
         self.check_writer(self.directory / "producer", self.mount)
 
     def test_elixir(self) -> None:

@@ -105,7 +105,7 @@ func main() {
 	must(client.EnqueueMany(ctx, []kathikon.NewJob{{Task: "line", Args: 1, Options: line}, {Task: "line", Args: 2, Options: line}}))
 }
 GO
-  export HOME=$scratch GOPROXY=off GOFLAGS=-trimpath GOTOOLCHAIN=local GOWORK=off
+  export HOME=$scratch
   module=kathikon.example/kathikon.git/client/go
   go mod init spool && go mod edit -require="$module@v0.0.0" -replace="$module=$root/client/go" && go run main.go "$1"
 )

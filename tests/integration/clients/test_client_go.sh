@@ -3,7 +3,7 @@
 # and a realistic application. Arguments are `core`, `wide` or names of parts. The tests use the first Go on the PATH, and no network.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
-export HOME=$scratch GOPROXY=off GOTOOLCHAIN=local GOWORK=off GOSUMDB=off GOFLAGS='-modcacherw -trimpath -count=1'
+export HOME=$scratch GOSUMDB=off GOFLAGS="$GOFLAGS -modcacherw -count=1"
 export GOPATH=$scratch/gopath GOMODCACHE=$scratch/modules XDG_CONFIG_HOME=$scratch/config GIT_CONFIG_GLOBAL=$scratch/gitconfig
 package=$root/client/go programs=$root/tests/integration/clients/go
 
@@ -14,7 +14,7 @@ quietly make_repository go
 quietly git -C "$repository" tag client/go/v0.99.0
 
 suite() {
-  GOFLAGS='' run_suite go go test -v -race -count=1 ./...
+  run_suite go go test -v -race ./...
 }
 
 tls() {

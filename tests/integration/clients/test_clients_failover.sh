@@ -23,7 +23,7 @@ cp -r "$root/client/javascript" "$scratch/js/node_modules/kathikon"
 cp "$programs/javascript/adds.mjs" "$scratch/js"
 ERL_LIBS=$("$root/tests/support/compile-elixir" "$root/client/elixir") || fail 'the Elixir package does not compile'
 export ERL_LIBS
-(cd "$root/client/go" && GOPROXY=off go build -trimpath -o "$scratch/adds" "$programs/go/adds/main.go") || fail 'go build'
+(cd "$root/client/go" && go build -o "$scratch/adds" "$programs/go/adds/main.go") || fail 'go build'
 
 # Beside many others an election may take longer than a program would wait.
 export KATHIKON_NODES=${nodes_c:?} KATHIKON_TIMEOUT=$((30 * factor))s PYTHONPATH=$root/client/python "$mark=1"

@@ -9,7 +9,6 @@ A program in producers/ reads one step per line, as a JSON object. For each step
 """
 import itertools
 import json
-import os
 import re
 import subprocess
 import time
@@ -147,8 +146,7 @@ class GoTest(PackageTests, unittest.TestCase):
     @classmethod
     def producer(cls):
         program = cls.cluster.directory / "producer"
-        subprocess.run(["go", "build", "-o", program, PRODUCERS / "go.go"], cwd=ROOT / "client/go", check=True,
-                       env={**os.environ, "GOFLAGS": "-mod=mod -trimpath", "GOPROXY": "off", "GOTOOLCHAIN": "local", "GOWORK": "off"})
+        subprocess.run(["go", "build", "-o", program, PRODUCERS / "go.go"], cwd=ROOT / "client/go", check=True)
         return [program], {}
 
 

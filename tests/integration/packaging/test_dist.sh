@@ -135,7 +135,6 @@ func main() {
 	}
 }
 GO
-export GOFLAGS=-trimpath GOPROXY=off GOTOOLCHAIN=local
 quietly go mod init sums
 module=kathikon.example/kathikon.git/client/go
 quietly go mod edit -require="$module@v0.0.0" -replace="$module=$PWD/kathikon-go-$version"

@@ -78,8 +78,8 @@ mkdir "$scratch/order"
     'if err == nil { err = tx.Commit() }' 'if err != nil { panic(err) }' '}'
 } >"$scratch/order/main.go"
 # Debian's libraries are found without modules.
-(cd "$scratch/order" && GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS='' GOTOOLCHAIN=local \
-  /usr/bin/go build -o "$scratch/place" . && "$scratch/place") || fail 'the recipe for Go'
+(cd "$scratch/order" && GO111MODULE=off GOPATH=/usr/share/gocode /usr/bin/go build -o "$scratch/place" . && "$scratch/place") ||
+  fail 'the recipe for Go'
 rows 4 || fail 'Go inserts no row'
 block sql 2 | psql >/dev/null || fail 'the call with all that it takes'
 

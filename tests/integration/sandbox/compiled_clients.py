@@ -10,8 +10,7 @@ SCRATCH = os.environ["TMPDIR"]
 
 class CompiledClients(ClientTest):
     def test_go(self):
-        subprocess.run(["env", "GOPROXY=off", "go", "build", "-o", f"{SCRATCH}/client",
-                        os.path.abspath("clients/go.go")], cwd=ROOT / "client/go", check=True)
+        subprocess.run(["go", "build", "-o", f"{SCRATCH}/client", os.path.abspath("clients/go.go")], cwd=ROOT / "client/go", check=True)
         self.check(f"{SCRATCH}/client")
 
     def test_elixir(self):

@@ -27,8 +27,7 @@ export no_proxy=${no_proxy:-${NO_PROXY:-}}
 # shellcheck disable=SC2046 # The output is a list of names.
 unset $(git rev-parse --local-env-vars 2>/dev/null)
 # Go would otherwise start with an empty cache in each test that changes HOME.
-GOCACHE=$("$root/tests/support/go-cache")
-export GOCACHE
+while IFS= read -r setting; do export "${setting?}"; done < <("$root/tests/support/go-settings")
 
 # jq 1.6 needs 50 ms to start, so KTH_JQ can name a newer jq for the tests' own calls. The scripts under test keep the system's jq.
 [ ! -x "${KTH_JQ:-}" ] || jq() { "$KTH_JQ" "$@"; }

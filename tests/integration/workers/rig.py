@@ -42,9 +42,8 @@ def compile_c(path, program):
 
 def compile_go(path, program):
     """With the package of this tree, and no network."""
-    cache = subprocess.check_output(ROOT / "tests/support/go-cache", text=True).strip()
-    env = environment(GOCACHE=cache, GOFLAGS="-mod=mod -trimpath", GOPROXY="off", GOTOOLCHAIN="local", GOWORK="off")
-    subprocess.run(["go", "build", "-o", program, path], check=True, cwd=ROOT / "client/go", env=env)
+    settings = subprocess.check_output(ROOT / "tests/support/go-settings", text=True).splitlines()
+    subprocess.run(["env", *settings, "go", "build", "-o", program, path], check=True, cwd=ROOT / "client/go")
 
 
 def compile_elixir(path, program):
