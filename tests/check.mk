@@ -191,9 +191,13 @@ $(call add_test,disks/power_cuts,tests/disks/power_cuts.py --seed 1 --cuts 1 con
 # ---- Sanitizers ----
 
 # What CI runs in the asan variant, which clang builds, with different warnings than gcc. The tests in SANITIZED run only in that
-# variant, unless `make test` includes them. The tests in SLOW_UNITS take over a second in that variant, and are left to `make asan`.
+# variant, unless `make test` includes them. The tests in SLOW_UNITS compute for seconds in that variant, and are left to `make asan`.
 SANITIZED  := $(call scripts,relay push dump http_api sqs_api tls) $(INTEGRATION)
-SLOW_UNITS := $(MODEL) $(NEXT_TEST) $(addprefix $(B)/tests/unit/,)
+SLOW_UNITS := $(MODEL) $(NEXT_TEST) $(addprefix $(B)/tests/unit/,node/access/test_teams node/cron/test_cron \
+  $(addprefix node/storage/test_,wal wal_corruption wal_crash) \
+  $(addprefix node/replica/test_,catch_up claims cluster disk_space failover feature_level lost_payloads membership payloads rebuild \
+    recheck repair schedules slow_link snapshots successors) \
+  $(addprefix raft_fsm/test_,causes determinism fairness finish scan_cost search snapshot))
 TESTS_asan := $(SANITIZED) same $(filter-out $(SIM_MAIN) $(SLOW_UNITS),$(SIM) $(FAST))
 TESTS_tsan := $(call scripts,backup) $(FIRST_PROGRAMS) $(FAST)
 # One sub-make builds each variant. It must not write the files that all variants share while this make does.
