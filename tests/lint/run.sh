@@ -247,12 +247,11 @@ python() {
 
 # Checks formatting, and runs go vet.
 golang() {
-  local odd bad=0
+  local odd setting bad=0
   [ -n "$(files -name '*.go')" ] || return 0
   odd=$(files -name '*.go' | each gofmt -l)
   [ -z "$odd" ] || { printf '%s: not formatted with gofmt\n' "$odd"; bad=1; }
-  GOCACHE=$(tests/support/go-cache)
-  export GOCACHE GOPROXY=off
+  while IFS= read -r setting; do export "${setting?}"; done < <(tests/support/go-settings)
   [ ! -e client/go ] || (cd client/go && go vet ./...) || bad=1
   return "$bad"
 }

@@ -16,7 +16,7 @@ unset $(git rev-parse --local-env-vars)
 clean=$work/clean
 mkdir -p "$clean"/{tests,raft_fsm/base,rpc/wire,node/replica,client/{include/kathikon,man,lib}}
 cp -R Makefile .clang-format .clang-tidy "$clean"
-cp -R --parents tests/lint tests/*.mk tests/support/{go-cache,environment,require-nodejs,skips} tests/bench/bench.mk "$clean"
+cp -R --parents tests/lint tests/*.mk tests/support/{go-settings,environment,require-nodejs,skips} tests/bench/bench.mk "$clean"
 mkdir "$clean/deploy" && cp deploy/install-deps "$clean/deploy"
 # This project calls nothing in libraft, so it links an empty archive.
 install /dev/null "$clean/deploy/libraft"

@@ -91,7 +91,7 @@ for path in $(awk '/^[a-z]/ && $3 !~ /^(often|release)$/ { gsub(",", " ", $3); p
   [ -e "$path" ] || fail "tests/slow.txt names the unknown path $path"
 done
 make -pq help >"$scratch/rules"
-targets=$(sed -nE 's/^[^#]* make(( [a-z0-9-]+)+)( .*|$)/\1/p' tests/slow.txt)
+targets=$(sed -nE 's/^[^#]* make(( [a-z][a-z0-9-]*)+)( .*|$)/\1/p' tests/slow.txt)
 for target in ${targets:?}; do
   grep -q "^$target:" "$scratch/rules" || fail "tests/slow.txt names the unknown target $target"
 done

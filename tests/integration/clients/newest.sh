@@ -44,7 +44,6 @@ run_tests() (
   echo "== $1: $(${versions[$1]})"
   "tests/integration/clients/test_client_$1.sh" | sed -u 's/^MISSING: Rails /SKIPPED: Rails /' || status=1
   tests/integration/workers/test_workers.sh --runtime "$1" || status=1
-  tests/integration/workers/test_workers.sh --runtime "$1" --wide || status=1
   [ "$1" != python ] || tests/integration/clients/test_client_python.sh django_tasks || status=1
   [ "$1" = javascript ] || return $status
   # In one environment with Bun and Deno, their libraries would hold Node.js back.
@@ -58,7 +57,6 @@ run_tests() (
     echo "== $KTH_JAVASCRIPT: $("${KTH_JAVASCRIPT%% *}" --version | head -n 1)"
     tests/integration/clients/test_client_javascript.sh runtime || status=1
     tests/integration/workers/test_workers.sh --runtime javascript || status=1
-    tests/integration/workers/test_workers.sh --runtime javascript --wide || status=1
   done
   return $status
 )

@@ -112,6 +112,6 @@ has_lines() { # COUNT PATTERN
   [ "$(grep -c "$2" ledger)" -eq "$1" ]
 }
 
-core=(suite pages)
-wide=(versions tls release)
+core=(suite versions pages)
+wide=(tls release)
 run_parts "$@"

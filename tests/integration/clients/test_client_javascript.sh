@@ -111,6 +111,6 @@ versions() {
   grep -qF "\"version\": \"${version/\~/-}\"" "$root/client/javascript/package.json"
 }
 
-core=(suite types pages recipes)
-wide=(versions generated tls trust ipv6 bundled)
+core=(suite versions generated types pages recipes)
+wide=(tls trust ipv6 bundled)
 run_parts "$@"

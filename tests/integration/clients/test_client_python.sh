@@ -126,6 +126,6 @@ versions() {
   grep -qxF "__version__ = \"${version/\~dev/.dev0}\"" "$root/client/python/kathikon/__init__.py"
 }
 
-core=(suite types pages recipes django)
-wide=(versions pytest tls servers greenlets connections)
+core=(suite versions types pages recipes django)
+wide=(pytest tls servers greenlets connections)
 run_parts "$@"

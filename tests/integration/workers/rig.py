@@ -99,8 +99,13 @@ async def judge(node, runtime, row, folder):
     return runtime, row["name"], fault, time.monotonic() - began
 
 
-async def count_failures(node, runs, folder):
-    """Judges pairs of a runtime and a row, AT_ONCE at a time. The longest rows start first."""
+def kind_of(row):
+    """Returns `paced` for a row whose client must reach a real call rate, and otherwise `waiting` or `working`."""
+    return "paced" if "leader" in row or "moves" in row else "waiting" if row.get("waits") else "working"
+
+
+async def count_failures(node, runs, folder, lanes):
+    """Judges pairs of a runtime and a row, `lanes` at a time. The longest rows start first."""
     mixed = random.Random(0).sample(runs, len(runs))  # Neighboring rows are alike, so the costly ones would all run together.
     pending = iter(sorted(mixed, key=lambda run: -run[1].get("waits", 0)))
 
@@ -113,10 +118,10 @@ async def count_failures(node, runs, folder):
             print(f"{'FAILED' if fault else 'ok':8}{runtime:17}{name:28}{took:5.1f} s  {fault}", flush=True)
         return failures
 
-    return sum(await asyncio.gather(*map(lane, range(min(AT_ONCE, len(runs))))))
+    return sum(await asyncio.gather(*map(lane, range(min(lanes, len(runs))))))
 
 
-def chosen_rows(names, wide):
+def chosen_rows(names):
     rows = [row for file in ("producer_rows.json", "management_rows.json", "tester_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     rows += [{"pools": True, "only": list(PRODUCERS), **row} for row in json.loads((HERE / "pool_rows.json").read_text())]
     rows += [{"calls": True, **row} for row in json.loads((HERE / "call_rows.json").read_text())]
@@ -126,7 +131,7 @@ def chosen_rows(names, wide):
     unknown = set(names) - {row["name"] for row in rows}
     if unknown:
         sys.exit(f"no such row: {', '.join(sorted(unknown))}; there are: {', '.join(row['name'] for row in rows)}")
-    return [row for row in rows if (row["name"] in names if names else row.get("wide", False) == wide)]
+    return [row for row in rows if not names or row["name"] in names]
 
 
 def concerns(runtime, row):
@@ -143,14 +148,13 @@ def concerns(runtime, row):
 
 async def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("rows", nargs="*", metavar="ROW", help="the names of rows; by default, all rows that are not wide")
-    parser.add_argument("--wide", action="store_true", help="run the wide rows instead of the others")
+    parser.add_argument("rows", nargs="*", metavar="ROW", help="the names of rows; all without one")
     parser.add_argument("--runtime", action="append", choices=list(RUNTIMES), help="only this one; may be repeated")
     parser.add_argument("--keep", action="store_true", help="keep the logs of all workers, and say where")
     parser.add_argument("--level", type=int, help="hold the clusters at this feature level, and omit the tester rows, which start their own nodes")
     chosen = parser.parse_args()
     held_level.set(chosen.level)
-    rows = [row for row in chosen_rows(chosen.rows, chosen.wide) if not chosen.level or ("helper" not in row and row.get("level", 0) <= chosen.level)]
+    rows = [row for row in chosen_rows(chosen.rows) if not chosen.level or ("helper" not in row and row.get("level", 0) <= chosen.level)]
     folder = Path(tempfile.mkdtemp(prefix="kathikon-workers-"))
     for name in chosen.runtime or RUNTIMES:
         if compiles := {".c": compile_c, ".ex": compile_elixir, ".go": compile_go}.get(RUNTIMES[name].suffix):
@@ -165,8 +169,12 @@ async def main():
         async with cluster(1, folder) as [node]:
             runs = [(variant, row) for row in rows for runtime in chosen.runtime or RUNTIMES if concerns(runtime, row)
                     for variant in variants(runtime, row)]
-            waiting, others = [run for run in runs if run[1].get("waits")], [run for run in runs if not run[1].get("waits")]
-            bad = sum(await asyncio.gather(count_failures(node, waiting, folder), count_failures(node, others, folder)))
+
+            def run_all(kind, lanes):
+                return count_failures(node, [run for run in runs if kind_of(run[1]) == kind], folder, lanes)
+
+            bad = sum(await asyncio.gather(run_all("waiting", AT_ONCE), run_all("working", AT_ONCE)))
+            bad += await run_all("paced", AT_ONCE // 2)  # Beside the other rows, a client may be too slow to count as busy.
     finally:
         if chosen.keep or bad:
             print(f"kept: {folder}")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the worker conformance suite for every runtime, without the wide rows. Arguments are passed to rig.py to select runtimes and rows.
+# Runs the worker conformance suite for every runtime. Arguments are passed to rig.py to select runtimes and rows.
 # shellcheck source=tests/integration/shell/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../shell/common.sh"
 speed_up_runtimes
