@@ -3,7 +3,8 @@
 # network namespace, because they would look for updates.
 if [ -z "${KTH_RELOADERS:-}" ]; then
   environment=$(dirname "${BASH_SOURCE[0]}")/../../support/environment
-  conda=$("$environment" conda python=3.13 watchfiles) && npm=$("$environment" npm nodemon@3 pm2@7) || exit 1
+  # watchfiles could not be installed with Python 3.15.
+  conda=$("$environment" conda python=3.14 watchfiles) && npm=$("$environment" npm nodemon@3 pm2@7) || exit 1
   KTH_RELOADERS=$conda/bin:$npm/node_modules/.bin exec unshare -rn "$0" "$@"
 fi
 ip link set lo up || exit 1

@@ -3,7 +3,8 @@
 # for updates. Arguments select parts.
 if [ -z "${KTH_SUPERVISORS:-}" ]; then
   environment=$(dirname "${BASH_SOURCE[0]}")/../../support/environment
-  conda=$("$environment" conda python=3.13 uvicorn fastapi) && npm=$("$environment" npm nodemon@3 pm2@7) &&
+  # With Python 3.15, micromamba falls back to an old FastAPI.
+  conda=$("$environment" conda python=3.14 uvicorn fastapi) && npm=$("$environment" npm nodemon@3 pm2@7) &&
     "$environment" locked "$(dirname "${BASH_SOURCE[0]}")/../third_party" >/dev/null || exit 1
   KTH_SUPERVISORS=$conda/bin:$npm/node_modules/.bin exec unshare -n "$0" "$@"
 fi

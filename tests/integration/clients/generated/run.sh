@@ -6,9 +6,9 @@
 export PATH=$scratch/node_modules/.bin:$PATH
 
 cd "$scratch" && cp "$root"/tests/integration/clients/generated/*.{ts,cs} . && echo '{"private": true}' >package.json || exit 1
-# openapi-typescript does not accept a later TypeScript.
+# openapi-typescript needs the API of TypeScript 5, so the compiler has its own package.
 quietly npm install --ignore-scripts --no-audit --no-fund openapi-typescript@7.13 openapi-fetch@0.17 @hey-api/openapi-ts@0.99 \
-  swagger-typescript-api@13.15 typescript@5.9 @types/node@26 nswag@14.8
+  swagger-typescript-api@13.15 typescript@5.9 @typescript/native@npm:typescript@7 @types/node@26 nswag@14.8
 
 start_node node
 export KTH_URL=http://${node_http[node]} KTH_TOKEN
@@ -19,7 +19,7 @@ quietly curl -fsS --noproxy '*' -O "$KTH_URL/openapi.yaml"
 quietly openapi-typescript openapi.yaml --output generated/paths.ts
 quietly openapi-ts --input ./openapi.yaml --output generated/hey
 quietly swagger-typescript-api generate --path openapi.yaml --output generated/swagger
-quietly tsc --strict --skipLibCheck --target es2022 --module node16 --types node ./*.ts
+quietly node_modules/@typescript/native/bin/tsc --strict --skipLibCheck --target es2022 --module node16 --types node ./*.ts
 for program in *.ts; do
   quietly unless_hung node "${program%.ts}.js"
   passed "${program%.ts}"
