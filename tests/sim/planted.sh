@@ -99,7 +99,7 @@ record() { # NAME SEED
 }
 
 cp -a Makefile client deploy docs node raft_fsm rpc tests "$copy"
-# The caller's build has already installed the packages, and compiled libraft and the sound sources, whose copies keep their times.
+# The caller's build has already installed the packages, and compiled libraft and the sources, whose copies keep their times.
 built=${KTH_BUILD:-build/release}
 for part in "$built"/../{installed,raft,include,libraft.ok}; do
   [ ! -e "$part" ] || cp -a "$part" "$copy/build"

@@ -87,9 +87,9 @@ expect_ran 'part release'
 passed 'a check with a subject runs again only after that subject has changed'
 
 cd "$root" || exit 1
-for path in $(awk '/^[a-z]/ && $3 !~ /^(often|release)$/ { gsub(",", " ", $3); print $3 }' tests/slow.txt); do
+while read -r path; do
   [ -e "$path" ] || fail "tests/slow.txt names the unknown path $path"
-done
+done < <(awk '/^[a-z]/ && $3 !~ /^(often|release)$/ { print $3 }' tests/slow.txt | tr , '\n')
 make -pq help >"$scratch/rules"
 targets=$(sed -nE 's/^[^#]* make(( [a-z][a-z0-9-]*)+)( .*|$)/\1/p' tests/slow.txt)
 for target in ${targets:?}; do
