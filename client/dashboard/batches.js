@@ -98,7 +98,7 @@ function members_section(at, one) {
 
 const is_callback_due = (one) => Boolean(one.job && one.ended_at_ms) && (one.when === "ended" || one.when === one.state);
 
-// From feature level 10, the cluster stores the callback job of a failed batch as cancelled.
+// The cluster stores the callback job of a failed batch as cancelled.
 const is_callback_withheld = (one) => Boolean(one.job) && one.state === "failed" && one.when === "succeeded" && one.need !== CANCELLED;
 
 // Explains why the page cannot show the callback job.

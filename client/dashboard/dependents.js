@@ -10,9 +10,8 @@ const SHOWN = 10;
 export const load_dependents = async (id, signal, query) =>
   await get_known(["jobs", id, "dependents"], signal, query) ?? {jobs: [], hidden: 0, whole: true};
 
-/** Asks the leader, because this node may lag. A leader of release 0.10.0 does not know the query. @param {{id: string}} job */
-const load_current = ({id}) => load_dependents(id, undefined, {stale: false})
-  .catch((error) => (error.code === "format" ? load_dependents(id) : Promise.reject(error)));
+/** Asks the leader, because this node may lag. @param {{id: string}} job */
+const load_current = ({id}) => load_dependents(id, undefined, {stale: false});
 
 /**
  * Returns the other jobs that are cancelled if these jobs are cancelled or deleted.

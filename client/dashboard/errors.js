@@ -54,20 +54,12 @@ async function add_stderr(row, signal) {
   Object.assign(row, {reason: stderr_end(job?.errors.at(-1)?.reason ?? "", STDERR_LINES) || row.reason});
 }
 
-// Reads a page of error groups. A leader of release 0.10.0 finds nothing for EVERY_ERROR, so this node has to answer instead.
-async function load_page(query, signal) {
-  const read = (more) => get(["jobs", "errors"], {...query, by_type: true, ...more}, signal);
-  const page = await read();
-  if (page.errors.length > 0 || query.error !== EVERY_ERROR || site.cluster?.level >= 10) return page;
-  return (await read({error: ""})).errors.length > 0 ? read({stale: true}) : page;
-}
-
 // Adds the error groups of one state to `groups`. Returns false if the scan is incomplete.
 async function add(groups, at, state, signal) {
   const error = at.query.error || (at.query.by ? "" : EVERY_ERROR);
   let cursor;
   for (let i = 0; i < LOOKS && cursor !== null; i++) {
-    const page = await load_page({state, queue: at.query.queue, task: at.query.worker, error, cursor}, signal);
+    const page = await get(["jobs", "errors"], {state, queue: at.query.queue, task: at.query.worker, error, cursor, by_type: true}, signal);
     for (const row of page.errors) {
       const key = JSON.stringify([at.query.error && row.worker, row.error]);
       const {[state]: counted = 0, ...before} = groups.get(key) || {count: 0, tasks: [], first_at_ms: Infinity, last_at_ms: 0};

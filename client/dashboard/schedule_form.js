@@ -62,7 +62,6 @@ async function save(opened, values) {
   if (!current && opened.name) throw new Error(`Schedule ${opened.name} has been deleted, so nothing was saved.`);
   const body = merge(opened, current ?? opened, values);
   return send("PUT", path, {...body, revision: current?.revision ?? 0}).catch((error) => {
-    if (error.code === "version") return send("PUT", path, body); // Revisions need feature level 10.
     throw error.code === "conflict" ? new Error("Another client has just changed the schedule, so nothing was saved. Try again.") : error;
   });
 }

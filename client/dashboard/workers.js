@@ -45,7 +45,6 @@ async function release_held({id: session}) {
   while (held.length > 0) {
     const {jobs: rows} = await send("POST", ["jobs", "release"], {jobs: held.splice(0, PAGE_ROWS)});
     if (rows.some((row) => row.status >= 500)) throw new Error(UNKNOWN);
-    if (rows.some((row) => row.status === 403)) return end_sessions([{id: session}]); // A leader of release 0.10.0 requires `claim`.
     released += rows.filter((row) => !row.type).length;
   }
   return {released};

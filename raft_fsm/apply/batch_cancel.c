@@ -28,7 +28,6 @@ static size_t cancel_by_scan(struct fsm *fsm, uint32_t slot, const struct batch_
     uint32_t count = 0;
     struct member_scan scan;
     (void)member_scan_begin(&scan, fsm, batch_at(&fsm->batches, slot), STEPS_MAX, request->cursor);
-    scan.state_max = KTH_JOB_RETRYABLE;
     for (uint32_t job; (job = member_scan_next(&scan)) != SLOT_NONE && !scan.jobs.full;) {
         found[count++] = job;
         job_scan_advance_unanchored(&scan.jobs);

@@ -1,7 +1,5 @@
 #include "raft_fsm/view/member_scan.h"
 
-#include "raft_fsm/view/visibility.h"
-
 bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const struct batch *batch,
                        uint32_t steps, struct slice cursor)
 {
@@ -9,7 +7,6 @@ bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const st
     *scan = (struct member_scan){
         .jobs = {.fsm = fsm, .batch = batch, .steps_left = steps, .bytes_left = 1},
         .query = {.state = KTH_JOB_SCHEDULED},
-        .state_max = KTH_JOB_DISCARDED,
     };
     scan->jobs.query = &scan->query;
     if (cursor.size != 0) {
@@ -29,19 +26,18 @@ bool member_cursor_is_at_finished(struct slice cursor)
     return cursor.size == MEMBER_CURSOR_BYTES && cursor.data[4] >= KTH_JOB_COMPLETED;
 }
 
-/* Returns true if the current queue exists, has jobs and is visible. */
+/* Returns true if the current queue exists and has jobs. */
 static bool should_scan_queue(const struct member_scan *scan)
 {
     const struct queue_table *queues = &scan->jobs.fsm->queues;
     uint32_t queue = scan->jobs.queue;
-    return queue_table_has(queues, queue) && queue_side_has_jobs(queue_side_at(queues, queue)) &&
-           visibility_has_queue(scan->visible, scan->jobs.fsm, queue);
+    return queue_table_has(queues, queue) && queue_side_has_jobs(queue_side_at(queues, queue));
 }
 
 static void next_state_or_queue(struct member_scan *scan, bool to_next_queue)
 {
     scan->query.state++;
-    if (to_next_queue || scan->query.state > scan->state_max) {
+    if (to_next_queue || scan->query.state > KTH_JOB_RETRYABLE) {
         scan->query.state = KTH_JOB_SCHEDULED;
         scan->jobs.queue++;
     }

@@ -1,5 +1,5 @@
-/* member_scan.h - Iterates over the members of a batch that have not been removed, by queue and
- * then by state. From feature level 10 on, the batch's own list replaces this scan.
+/* member_scan.h - Iterates over the unfinished members of a batch, by queue and then by state, to
+ * replay a cancel from below feature level 10.
  *
  * The cursor is a u32 queue number and a u8 job state, followed by a cursor from job_scan.h. A scan
  * only reads the state. Owner thread only. */
@@ -15,9 +15,6 @@ struct member_scan {
      * budget and to call job_scan_advance(). */
     struct job_scan jobs;
     struct query_search query;
-    /* Members in queues that the client may not see are skipped. NULL if everything is visible. */
-    const struct fsm_visibility *visible;
-    uint8_t state_max; /* The last job state to scan. */
 };
 
 /* Starts a scan that visits at most @steps jobs. Returns false if @cursor is invalid. */

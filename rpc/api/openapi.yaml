@@ -1519,7 +1519,7 @@ paths:
                     format: int32
                     description: >-
                       The number of declared tasks, if the request has `tasks`. Missing if the cluster cannot store them yet, because it
-                      is full or below feature level 10. The session then takes all tasks, so repeat the request later
+                      is full. The session then takes all tasks, so repeat the request later
               example: {number: 4, wish: null}
         default: {$ref: '#/components/responses/Problem'}
     delete:
@@ -1789,8 +1789,7 @@ paths:
                   type: integer
                   format: int64
                   description: |
-                    The revision that the schedule must have, or 0 if it must not exist. Otherwise a change gets 409 `conflict`.
-                    Needs feature level 10
+                    The revision that the schedule must have, or 0 if it must not exist. Otherwise a change gets 409 `conflict`
                 dry: {type: boolean}
             example: {cron: 30 2 * * *, zone: Europe/Berlin, job: {worker: report, queue: reports, args: {of: today}}}
       responses:
@@ -1930,7 +1929,7 @@ paths:
                   enum: [ended, succeeded, failed]
                   description: |
                     The batch outcome that runs the callback job. The default is `succeeded`, with which a failed batch stores the
-                    job as cancelled. Below feature level 10, the default is `ended`
+                    job as cancelled
                 if_failed:
                   type: string
                   enum: [end, wait]
@@ -2436,7 +2435,7 @@ paths:
               example:
                 {counts: {scheduled: 0, available: 1, executing: 0, retryable: 0, completed: 0, cancelled: 0, discarded: 0}, queues: 1,
                  sessions: 1, tombstones: 0, enqueued: 1, completed_total: 0, failed_total: 0, expired_total: 0, applied_index: 17,
-                 wall_ms: 1797740008014, state_bytes: 4711, level: 10, level_known: 10,
+                 wall_ms: 1797740008014, state_bytes: 4711, level: 11, level_known: 11,
                  nodes: [{id: 1, role: voter, leader: true, self: true, connected: true, state: leader, term: 1, last_index: 17,
                           applied_index: 17, lag_ms: 0, peer_address: '127.0.0.1:7700', client_address: '127.0.0.1:7600',
                           vitals: {age_ms: 1200, version: 0.11.0, start_at_ms: 1797740000000, applied_index: 17,
@@ -2529,7 +2528,7 @@ paths:
                 additionalProperties: false
                 required: [before, level]
                 properties: {before: {type: integer, format: int32}, level: {type: integer, format: int32}}
-              example: {before: 10, level: 10}
+              example: {before: 11, level: 11}
         default: {$ref: '#/components/responses/Problem'}
   /v1/nodes/{id}:
     parameters: [{$ref: '#/components/parameters/NodeId'}]
@@ -3438,7 +3437,7 @@ components:
           enum: [none, group, queue]
           description: >-
             The job's group or queue starts no job during the delay, for one second to one hour, and the job waits as `retryable`.
-            A job with three throttles in its history affects no other job. Ignored below feature level 10, like `reason`
+            A job with three throttles in its history affects no other job
         reason: {type: string, description: 'Explains the job until its next claim, as its progress note. Truncated to 255 bytes'}
     Release:
       type: object

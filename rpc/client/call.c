@@ -32,7 +32,6 @@ void call_reset(struct call *call)
     call->attempts = 0;
     call->arrived_max = 0;
     call->maybe_applied = false;
-    call->is_downgraded = false;
 }
 
 bool call_is_write(const struct call *call)

@@ -72,7 +72,6 @@ struct call {
     enum call_state state;
     uint16_t type;
     bool maybe_applied; /* An earlier attempt may have taken effect. */
-    bool is_downgraded; /* The cluster has rejected the version of feature level 10. */
     uint32_t attempts;
     uint32_t reply_ms; /* The last part of the time limit, reserved for the node's response. */
     uint8_t *answer;

@@ -111,15 +111,13 @@ static uint32_t reply_ms_of(const struct call *call, uint64_t now_ms)
 }
 
 /* Prepares the command of @call for this attempt. Returns false if memory runs out. */
-static bool encode_again(const struct call_engine *calls, struct call *call, uint64_t now_ms)
+static bool encode_again(struct call *call, uint64_t now_ms)
 {
     if (call->prepare != NULL && !call->prepare(call, now_ms)) return false;
     if (call->accepts_hidden) query_accept_hidden(&call->command);
     if (!call->wants_details) return true;
     command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);
-    bool is_downgraded =
-        call->is_downgraded || (call_is_write(call) && now_ms < calls->downgraded_until_ms);
-    (void)command_want_occurrences(&call->command, !is_downgraded);
+    command_want_occurrences(&call->command);
     return true;
 }
 
@@ -128,7 +126,7 @@ static bool send_call(struct call_engine *calls, struct call *call, uint64_t now
 {
     bool first = calls->open.sent.count == 0;
     bool waits = protocol_pending(&calls->dial.protocol).size > 0;
-    if (!encode_again(calls, call, now_ms) || !open_calls_send(&calls->open, call)) {
+    if (!encode_again(call, now_ms) || !open_calls_send(&calls->open, call)) {
         fail_memory(calls, call);
         return true;
     }

@@ -54,9 +54,7 @@ struct call_engine {
     uint32_t rejections; /* Consecutive nodes that permanently rejected this client. */
     uint32_t handshake_timeouts; /* Consecutive handshake timeouts. */
     uint64_t resume_at_ms;       /* Earliest time for the next connection. */
-    /* Until this time, claims are not sent in the version of feature level 10. */
-    uint64_t downgraded_until_ms;
-    bool fresh; /* A call was submitted since the last step. */
+    bool fresh;                  /* A call was submitted since the last step. */
     /* Send call->from with every call, not only with commands that go into the audit log. */
     bool always_send_from;
     /* The calls come from unrelated clients, so only those with `keeps_order` need to stay in order. */

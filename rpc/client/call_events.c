@@ -12,9 +12,6 @@
 #include "rpc/client/os.h"
 #include "rpc/client/values/safe_text.h"
 
-/* How often a client of a cluster below feature level 10 finds out whether the level has risen. */
-#define DOWNGRADE_MS 2000u
-
 /* After this many redirects, stay connected and let the node forward calls to the leader. */
 #define REDIRECTS_MAX 3u
 #define OVERLOADS_MAX 2u   /* Overload errors per call before trying another node. */
@@ -357,19 +354,6 @@ static void record_failed_attempt(struct call_engine *calls, struct call *call,
     if (maybe_applied) call->maybe_applied = true;
 }
 
-/* Resends @call in an earlier version if the cluster has rejected that of feature level 10. */
-static bool downgrade(struct call_engine *calls, struct call *call, uint64_t now_ms)
-{
-    if (command_want_occurrences(&call->command, false)) {
-        call->is_downgraded = true;
-        calls->downgraded_until_ms = now_ms + DOWNGRADE_MS;
-    } else if (!command_simplify_snooze(&call->command)) {
-        return false;
-    }
-    open_calls_return(&calls->open, call, now_ms);
-    return true;
-}
-
 /* Retries or fails @call after an error that came from the node instead of the state machine. */
 static void on_call_error(struct call_engine *calls, struct call *call,
                           const struct wire_error *error, uint64_t now_ms)
@@ -501,7 +485,7 @@ static void handle_event(struct call_engine *calls, const struct protocol_event 
         if (call == NULL) break;
         if (is_permanent_error(calls, &event->error)) {
             finish_rejected(calls, call, event->error.status, event->error.text);
-        } else if (event->error.status != KTH_ERR_VERSION || !downgrade(calls, call, now_ms)) {
+        } else {
             on_call_error(calls, call, &event->error, now_ms);
         }
         break;

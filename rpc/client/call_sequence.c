@@ -187,9 +187,8 @@ void call_sequence_end_list(struct open_calls *open, struct call *carrier, enum 
 {
     const struct call list = *carrier;
     const struct result_header failure = {.status = status, .text = slice_text(list.message)};
-    /* A user may lack the permission for only some of the commands. A node of release 0.10.0 also
-     * rejects a list while it replays the start of its log. */
-    bool is_rejected = status == KTH_ERR_VERSION || status == KTH_ERR_REFUSED;
+    /* A user may lack the permission for only some of the commands. */
+    bool is_rejected = status == KTH_ERR_REFUSED;
     struct reader results;
     reader_init(&results, list.body);
     carrier->answer = NULL;

@@ -178,7 +178,7 @@ uninstall() { # RELEASE
 
 # ---- The Kubernetes page ----
 
-held_level=9 # With KTH_RELEASE, the cluster stays at the level of that release instead.
+held_level=10 # With KTH_RELEASE, the cluster stays at the level of that release instead.
 if [ -n "${KTH_RELEASE:-}" ]; then
   # shellcheck source=tests/integration/shell/release.sh
   . "$root/tests/integration/shell/release.sh"

@@ -52,8 +52,9 @@ done
 expect_text defaults.yaml 'KATHIKON_STATE_MAX, value: "1024M"'
 passed 'the settings reach the nodes, and state_max follows the memory limit'
 
-helm template held "$chart" --set settings.hold_level=9 >held.yaml || fail 'cannot render a hold'
-expect_text held.yaml 'KATHIKON_HOLD_LEVEL, value: "9"'
+helm template held "$chart" --set settings.hold_level=10 >held.yaml || fail 'cannot render a hold'
+expect_text held.yaml 'KATHIKON_HOLD_LEVEL, value: "10"'
+helm template held "$chart" --set settings.hold_level=9 >/dev/null 2>&1 && fail 'the chart accepts a hold below the floor'
 helm template held "$chart" --set settings.hold_level=null >released.yaml || fail 'cannot render a released hold'
 ! contains released.yaml KATHIKON_HOLD_LEVEL || fail 'null does not release the hold'
 passed 'a hold reaches the nodes as a variable, which an older image ignores'

@@ -324,8 +324,7 @@ static void put_claim(struct commands *commands, const struct model *model, stru
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
     command_encode_claim(&command, &claim);
     if (percent(commands, 30)) command_raise_version(&command, (uint8_t)(2 + below(commands, 2)));
-    if (model->level >= 10 && claim.claim_no % 3 != 0)
-        (void)command_want_occurrences(&command, true);
+    if (model->level >= 10 && claim.claim_no % 3 != 0) command_want_occurrences(&command);
     buffer_put(to, command.data, command.size);
     buffer_release(&command);
 }

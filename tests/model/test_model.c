@@ -163,8 +163,9 @@ static void agree(const struct options *options)
     buffer_init(&results, 64u << 20);
     buffer_init(&expected, 64u << 20);
     for (uint64_t i = 0; i < options->steps; i++) {
-        /* Half of the seeds begin at the newest level, the others rise on the way. */
-        if (i == options->steps / 2) run.commands.level = FSM_LEVEL - 1;
+        /* Half of the seeds begin at the newest level, the others pass one of the two before it. */
+        uint32_t older = FSM_LEVEL - (options->seed % 4 == 1 ? 2 : 1);
+        if (i == options->steps / 2) run.commands.level = older;
         if (options->seed % 2 == 0 || i == options->steps / 4 * 3) run.commands.level = FSM_LEVEL;
         step(&run, &results, &expected);
         if (i % VIEWS_EVERY == 0) {

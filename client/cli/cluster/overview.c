@@ -188,16 +188,6 @@ static bool level_report_fetch(const struct overview *overview, const struct kth
            node_report_level(view->client, report_out);
 }
 
-/* Returns true if the node of @member says that it supports no higher feature level. */
-static bool is_older(const struct overview *overview, const struct kth_member *member)
-{
-    struct kth_stats stats;
-    const struct node_view *view = view_of(overview, member);
-    if (view == NULL || view->list == NULL) return false;
-    kth_client_set_stale(view->client, true);
-    return kth_stats(view->client, &stats) == KTH_OK && stats.level_known <= overview->level;
-}
-
 /* Takes the leader's report. Without it, each other member still knows its own hold. */
 static void level_report_find(struct overview *overview)
 {
@@ -208,11 +198,6 @@ static void level_report_find(struct overview *overview)
         const struct kth_member *member = &overview->list->members[i];
         if (member != leader) (void)level_report_fetch(overview, member, report);
     }
-    if (report->is_blocked || report->text[0] == '\0' || !is_older(overview, leader)) return;
-    (void)snprintf(report->text, sizeof(report->text),
-                   "the feature level stays at %" PRIu32 ", because an older release runs on the "
-                   "leader, node %" PRIu64 ". Upgrade every node, including standbys",
-                   overview->level, leader->id);
 }
 
 static void levels_find(struct overview *overview)

@@ -318,10 +318,6 @@ static enum kth_status store(const struct cli *cli, const struct draft *draft, b
     if (job.failed) (void)output_check_alloc(NULL);
     set.job = buffer_slice(&job);
     if (status == KTH_OK) status = send_set(cli, &set, changed_out);
-    if (status == KTH_ERR_VERSION) { /* The cluster is below FEATURE_MERGED_CHANGES. */
-        set.revision = SCHEDULE_REVISION_ANY;
-        status = send_set(cli, &set, changed_out);
-    }
     buffer_release(&job);
     return status;
 }

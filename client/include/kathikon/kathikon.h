@@ -340,7 +340,7 @@ enum kth_throttle {
 /* Works like kth_snooze(), and also throttles the job's group or queue, which then starts no job
  * during the delay. A throttle lasts from one second to one hour, and a job's fourth throttle in a row
  * has no effect. @reason may be NULL. It is truncated to 255 bytes, and explains the job until its next
- * claim. Below feature level 10, this is a plain snooze. Since 0.11.0. */
+ * claim. Since 0.11.0. */
 KTH_API KTH_MUST enum kth_status kth_snooze_with(struct kth_client *client, const struct kth_id *id,
                                                  uint64_t token, uint64_t delay_ms,
                                                  enum kth_throttle throttle, const char *reason);
@@ -869,8 +869,8 @@ enum kth_batch_when {
     KTH_BATCH_WHEN_ENDED = 0, /* Success or failure. */
     KTH_BATCH_WHEN_SUCCEEDED = 1,
     KTH_BATCH_WHEN_FAILED = 2,
-    /* Only for a new batch: KTH_BATCH_WHEN_SUCCEEDED, or KTH_BATCH_WHEN_ENDED below feature level 10.
-     * A batch that is opened again keeps either value. Since 0.11.0. */
+    /* Only for a new batch: KTH_BATCH_WHEN_SUCCEEDED. A batch that is opened again also keeps
+     * KTH_BATCH_WHEN_ENDED. Since 0.11.0. */
     KTH_BATCH_WHEN_DEFAULT = 3
 };
 

@@ -163,10 +163,6 @@ static enum kth_status first_piece_get(struct download *download)
     if (pause_max_ms > PAUSE_MS_MAX) pause_max_ms = PAUSE_MS_MAX;
     for (uint32_t pause_ms = PAUSE_MS_MIN;; pause_ms *= 2) {
         enum kth_status status = piece_get(download);
-        if (status == KTH_ERR_NOT_FOUND && download->query.offset == BACKUP_OFFSET_PENDING) {
-            download->query.offset = 0; /* The node has not been upgraded yet. */
-            status = piece_get(download);
-        }
         if (status == KTH_OK && download->result.file_bytes > 0) return KTH_OK;
         if (status == KTH_OK) status = progress_check(download, &wait);
         if (status != KTH_OK) return status;
@@ -262,16 +258,8 @@ enum kth_status backup_confirm(struct kth_client *client)
         .client = client, .query.offset = BACKUP_OFFSET_CONFIRM, .cluster_id = pin_get(client)};
     call_init(&download.call, KTH_COMMAND_BYTES_MAX);
     enum kth_status status = piece_get(&download);
-    /* During an upgrade, look for an upgraded node. If there is none, the download has counted. */
-    for (uint32_t i = 1; status == KTH_ERR_NOT_FOUND && i < ENDPOINTS_MAX; i++) {
-        shared_engine_lock(&client->engine);
-        bool has_another = call_engine_try_another(&client->engine.calls, os_now_ms());
-        shared_engine_unlock(&client->engine);
-        if (!has_another) break;
-        status = piece_get(&download);
-    }
     call_release(&download.call);
-    return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
+    return status;
 }
 
 enum kth_status kth_backup(struct kth_client *client, uint64_t index, kth_backup_sink *sink,

@@ -54,11 +54,6 @@ static enum kth_status request_open(struct kth_client *client, struct call *call
     struct reader reader;
     struct batch_row row;
     enum kth_status status = client_request(client, call);
-    if (status == KTH_ERR_VERSION && command_lower_batch_open(&call->command)) {
-        call_reset(call);
-        /* Beginning again clears the error message. */
-        status = client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
-    }
     if (status != KTH_OK) return status;
     reader_init(&reader, call->body);
     if (!batch_row_next(&reader, &row)) return client_fail_format(client, "a batch open request");

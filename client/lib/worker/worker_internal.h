@@ -261,7 +261,7 @@ const struct worker_handler *worker_handler_find(const struct kth_worker *worker
 /* Declares the tasks for @session, unless that was done or the worker has a fallback handler. */
 enum kth_status worker_declare(struct kth_worker *worker, const struct kth_id *session);
 
-/* Repeats a declaration that the cluster could not store, for example because of its feature level. */
+/* Repeats a declaration that the cluster could not store, for example because it was full. */
 void worker_declare_again(struct kth_worker *worker);
 
 /* Starts another handler thread. Returns false on failure. The caller holds the lock. */

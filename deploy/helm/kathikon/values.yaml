@@ -27,7 +27,7 @@ storage:
 
 # Node settings from kathikond.conf(5), such as `election_timeout: 2000`. A change restarts the nodes one at a time.
 # With `auto_rejoin: true`, a pod that gets an empty volume rebuilds itself.
-# With `hold_level: 9`, the cluster stays at that feature level, so that you can roll back an upgrade.
+# With `hold_level: 10`, the cluster stays at that feature level, so that you can roll back an upgrade.
 settings: {}
 
 tls:

@@ -21,7 +21,7 @@ static uint64_t pending_gain_ms(const struct replica *r)
 
 void lead_report_update(struct replica *r)
 {
-    if (!r->ready || !feature_at(fsm_level(r->fsm), FEATURE_CLOCK_LEAD)) return;
+    if (!r->ready) return;
     uint64_t wall_ms = clocks_wall_ms(&r->clocks, replica_wall_ms(r), r->now.mono_ms);
     uint64_t real_ms = replica_earliest_wall_ms(r);
     if (real_ms > wall_ms) real_ms = wall_ms;

@@ -1,6 +1,5 @@
 /* backup_offsets.h - The special offsets of QUERY_BACKUP, with which a client delays the moment when
- * its download counts as a backup. A node of release 0.10.0 responds to both with KTH_ERR_NOT_FOUND,
- * and counts every download. */
+ * its download counts as a backup. */
 #ifndef KTH_RAFT_FSM_COMMAND_QUERIES_BACKUP_OFFSETS_H
 #define KTH_RAFT_FSM_COMMAND_QUERIES_BACKUP_OFFSETS_H
 

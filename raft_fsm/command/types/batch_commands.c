@@ -169,14 +169,6 @@ void command_encode_batch_open_as_given(struct buffer *to, const struct command_
         open->patient ? BATCH_OPEN_VERSION_DEFAULT_PATIENT : BATCH_OPEN_VERSION_DEFAULT;
 }
 
-bool command_lower_batch_open(struct buffer *command)
-{
-    if (command->failed || command->data[HEADER_VERSION] < BATCH_OPEN_VERSION_DEFAULT) return false;
-    bool is_patient = command->data[HEADER_VERSION] == BATCH_OPEN_VERSION_DEFAULT_PATIENT;
-    command->data[HEADER_VERSION] = is_patient ? BATCH_OPEN_VERSION : COMMAND_VERSION;
-    return true;
-}
-
 void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it)
 {
     size_t at = command_begin(to, COMMAND_BATCH_OPEN);

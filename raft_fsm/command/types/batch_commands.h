@@ -93,8 +93,8 @@ struct command_batch_add {
  * COMMAND_BATCH_CANCEL cancels a batch, which then accepts no more members and creates no callback
  * job. Waiting members are cancelled, and executing members receive a cancellation request.
  *
- * QUERY_MEMBERS lists the members that have not been removed. From feature level 10 on, they are in
- * enqueue order. QUERY_RESULTS has the same body, and always uses that order. */
+ * QUERY_MEMBERS lists the members that have not been removed, in enqueue order. QUERY_RESULTS has
+ * the same body and order. */
 struct batch_members {
     struct kth_id id;
     uint32_t limit;      /* 1 to KTH_PAGE_MAX members. */
@@ -159,9 +159,6 @@ void command_encode_batch_add(struct buffer *to, const struct batch_member_lease
 void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open);
 /* Encodes the version of BATCH_OPEN that open->patient and open->is_when_default call for. */
 void command_encode_batch_open_as_given(struct buffer *to, const struct command_batch_open *open);
-/* Turns a BATCH_OPEN of version 4 or 5 into the command for a cluster below feature level 10, where
- * the default is BATCH_WHEN_ENDED. Returns false, and changes nothing, for any other version. */
-bool command_lower_batch_open(struct buffer *command);
 /* Encodes a version 3 BATCH_OPEN, which includes it->owner and it->patient. */
 void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it);
 /* Encodes COMMAND_BATCH_CLOSE or COMMAND_BATCH_DELETE. */

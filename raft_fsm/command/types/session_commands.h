@@ -62,11 +62,10 @@ uint32_t task_names_count(struct slice names);
 void task_names_put(struct buffer *names, struct slice name);
 
 /* Returns true if a declaration that failed with @status has left the session taking all tasks, and
- * should be repeated later. A node of an older release reports an unknown command as a format error. */
+ * should be repeated later. */
 static inline bool session_tasks_may_succeed_later(enum kth_status status)
 {
-    return status == KTH_ERR_VERSION || status == KTH_ERR_FORMAT || status == KTH_ERR_MEMORY ||
-           status == KTH_ERR_CONFLICT;
+    return status == KTH_ERR_MEMORY || status == KTH_ERR_CONFLICT;
 }
 
 /* QUERY_WISH returns the control request of a session, as a u8. */

@@ -42,7 +42,6 @@ struct declare_plan {
     uint32_t deletions;
     struct preview_totals totals;
     size_t last_total; /* The last item that counts toward the totals. */
-    bool is_at_limit;  /* The cluster has no place for another schedule. */
     bool deletes_first;
 };
 
@@ -166,7 +165,6 @@ static void send_command(struct declare_slot *slot, const struct queue_facts *qu
             .queue = name, .settings = queue->queue.settings, .attributes = queue->attributes};
         queue_settings_read(item->value, texts, &set, &fault);
         declaration_check_settings(item->value, &fault);
-        set.kept = 0; /* This works at every feature level. */
         queue_change_encode(&command, &set);
     } else if (item->value.size == 0) {
         command_encode_schedule_name(&command, COMMAND_SCHEDULE_DELETE, name);
@@ -319,11 +317,6 @@ static bool may_still_fit(const struct declare_slot *slot, enum kth_status statu
     if (run->phase == PHASE_PREVIEW) {
         if (status != KTH_ERR_SCHEDULES) return false;
         declared_at(&run->declaration, slot->item)->effect = PREVIEW_CREATED;
-        plan->is_at_limit = true;
-        return true;
-    }
-    if (status == KTH_ERR_VERSION) { /* During an upgrade, the leader may not know totals. */
-        plan->deletes_first = plan->is_at_limit;
         return true;
     }
     if (status != KTH_ERR_SCHEDULES || plan->deletes_first) return false;

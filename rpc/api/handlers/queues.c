@@ -134,26 +134,6 @@ void queue_delete(struct api_request *request)
 
 /* ---- Settings ---- */
 
-static void on_before(struct api_request *request);
-
-static void read_before(struct api_request *request)
-{
-    request->handles_errors = true;
-    encode_facts(request->names[0], api_command(request));
-    api_call(request, on_before);
-}
-
-/* Below FEATURE_MERGED_CHANGES, the cluster cannot keep the omitted parts, so they are sent again. */
-static void on_merged(struct api_request *request)
-{
-    const bool sends_whole = true;
-    if (request->upstream.call.status != KTH_ERR_VERSION) {
-        if (!api_reject_if_call_failed(request)) on_queue(request);
-    } else if (api_state_copy(request, &sends_whole, sizeof sends_whole)) {
-        read_before(request);
-    }
-}
-
 static void on_before(struct api_request *request)
 {
     const struct call *call = &request->upstream.call;
@@ -174,15 +154,16 @@ static void on_before(struct api_request *request)
     name->data = target;
     queue_settings_read(request->body, &request->texts, &set, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
-    if (request->handler_state != NULL) set.kept = 0;
-    request->handles_errors = set.kept != 0;
+    request->handles_errors = false;
     queue_change_encode(api_command(request), &set);
-    api_call(request, set.kept != 0 ? on_merged : on_queue);
+    api_call(request, on_queue);
 }
 
 void queue_set(struct api_request *request)
 {
-    read_before(request);
+    request->handles_errors = true;
+    encode_facts(request->names[0], api_command(request));
+    api_call(request, on_before);
 }
 
 /* ---- Pause and resume ---- */

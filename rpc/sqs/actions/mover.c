@@ -127,7 +127,7 @@ static void on_moved(struct sqs_request *request)
         for (size_t i = 0; i < mover->listed; i++) {
             count_move(mover, action_result_next(&results));
         }
-    } else if (is_list && (call->status == KTH_ERR_VERSION || call->status == KTH_ERR_REFUSED)) {
+    } else if (is_list && call->status == KTH_ERR_REFUSED) {
         mover->sends_singly = true;
     } else {
         count_move(mover, (struct result_header){.status = call->status,

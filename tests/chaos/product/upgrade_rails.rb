@@ -12,7 +12,7 @@ ActiveJob::Base.queue_adapter = :kathikon
 
 # The task of the other agents, without upstream results.
 class ChargeJob < ActiveJob::Base
-  self.kathikon_result = true if respond_to?(:kathikon_result=) # The gem of 0.10.0 stores every result.
+  self.kathikon_result = true
   retry_on IOError, wait: 0, attempts: 100
   retry_on Errno::ENOENT, wait: 1.day, attempts: 100
 

@@ -192,13 +192,11 @@ wait "$worker" || fail "the worker exited with $?"
 passed 'the health file is touched until the worker exits'
 
 unique_pages() { printf '{"worker":"page","queue":"array","unique_key":"%s"}\n' "$@"; }
-for level in 10 9; do
-  KATHIKON_HOLD_LEVEL=$level start_node "level$level"
-  quietly "$kathikon" enqueue page --queue array --unique outside
-  for _ in 1 2; do
-    unique_pages outside inside | fill holder >/dev/null || fail "an outside holder at level $level: $(cat "$scratch/out")"
-  done
-  pages 1 2 3 | fill holder >/dev/null && fail "a closed batch has accepted another line at level $level"
-  [ "$level" = 9 ] || ! unique_pages outside inside extra | fill holder >/dev/null || fail 'a closed batch has accepted another key'
+start_node refill
+quietly "$kathikon" enqueue page --queue array --unique outside
+for _ in 1 2; do
+  unique_pages outside inside | fill holder >/dev/null || fail "an outside holder: $(cat "$scratch/out")"
 done
+pages 1 2 3 | fill holder >/dev/null && fail 'a closed batch has accepted another line'
+unique_pages outside inside extra | fill holder >/dev/null && fail 'a closed batch has accepted another key'
 passed 'a refill skips a duplicate that the first attempt has skipped'

@@ -175,10 +175,3 @@ kathikon queues resume api >/dev/null
 work_alone 'echo "$KATHIKON_GROUP" >resumed'
 expect_text resumed b
 passed 'a snooze throttles its group or queue, and only a resume ends that early'
-
-# ---- Level 9 snoozes without a throttle ----
-KATHIKON_HOLD_LEVEL=9 start_node held
-snoozed=$(kathikon enqueue w --queue api)
-work_alone 'exec kathikon snooze 1h --throttle queue --reason "HTTP 429"'
-prints '["scheduled",0,"The job was snoozed."]' '[.state, .attempts, .waiting.message]' show "$snoozed"
-passed 'a cluster at level 9 stores a plain snooze'

@@ -91,14 +91,3 @@ for flag in '' --finished; do
   [ "$(reads "$callback")" = "$copy" ] || fail "the callback job's rerun reads '$(reads "$callback")' after a load $flag"
 done
 passed 'the rerun of a completed callback job reads the newest exact copy after a load'
-
-KATHIKON_HOLD_LEVEL=9 start_node held
-redone=$(id_of enqueue page --queue pages)
-complete_pages 1
-dependent=$(id_of enqueue merge --after "$redone")
-quietly "$kathikon" rerun "$redone"
-"$kathikon" cluster dump >"$scratch/dump" 2>/dev/null || fail 'cannot dump'
-start_node raised
-loads "$scratch/dump" || fail "cannot load a dump of level 9: $(cat "$scratch/out")"
-[ "$(reads "$dependent")" = "$redone" ] || fail "the dependent reads '$(reads "$dependent")'"
-passed 'a rerun below feature level 10 does not count after a load either'

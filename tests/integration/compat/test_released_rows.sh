@@ -17,6 +17,16 @@ suite=$tree/tests/integration/workers
 mkdir "$tree"
 release_extract "$tree" tests
 
+# omit PATTERN: removes the rows whose names match.
+omit() {
+  local file
+  for file in "$suite"/*rows.json; do
+    jq --arg omitted "$1" 'map(select(.name | test($omitted) | not))' "$file" >"$scratch/rows" || fail "cannot read $file"
+    mv "$scratch/rows" "$file"
+  done
+}
+omit '^unknown name, after the raise$' # It holds a level below the floor.
+
 use_released_clients() {
   release_build
   release_extract "$tree" client deploy
@@ -41,11 +51,7 @@ core)
   ;;
 current)
   cp -r client deploy "$tree"
-  omitted='^$' # Matches the rows that test a behavior that was removed on purpose.
-  for file in "$suite"/*rows.json; do
-    jq --arg omitted "$omitted" 'map(select(.name | test($omitted) | not))' "$file" >"$scratch/rows" || fail "cannot read $file"
-    mv "$scratch/rows" "$file"
-  done
+  omit '^$' # Matches the rows that test a behavior that was removed on purpose.
   ;;
 *) fail 'the first argument must be released, core, current or quick' ;;
 esac

@@ -19,11 +19,11 @@ DELETE_FIRST = """const real = fetch;
       if (options.body?.includes('"revision"')) await real(url, {method: "DELETE"});
       return real(url, options);
     };"""
-# Imitates a lagging node, which has yet to learn of any dependent. With an argument, imitates a leader of release 0.10.0 instead.
-WITHHOLD_DEPENDENTS = """const [real, is_old] = [window.real_fetch ??= fetch, arguments[0]];
+# Imitates a lagging node, which has yet to learn of any dependent.
+WITHHOLD_DEPENDENTS = """const real = fetch;
     window.fetch = async (url, options) => {
-      if (!url.includes("/dependents") || url.includes("stale=true") === is_old) return real(url, options);
-      return is_old ? Response.json({type: "urn:kathikon:format"}, {status: 400}) : Response.json({jobs: [], hidden: 0, whole: true});
+      if (!url.includes("/dependents") || !url.includes("stale=true")) return real(url, options);
+      return Response.json({jobs: [], hidden: 0, whole: true});
     };"""
 # Types into two filters at once, and returns whether the bulk action is disabled afterward.
 TYPE_BOTH = """for (const [name, value] of Object.entries(arguments[0])) {
@@ -215,13 +215,12 @@ class FormsTest(own_cluster.OwnClusterTest):
         self.enqueue(worker="invoice", queue="billing", after=[root])
         self.show("jobs/" + root)
         self.until_text("the cluster cancels 1 dependent job.")
-        for is_old in False, True:
-            self.js(WITHHOLD_DEPENDENTS, is_old)
-            self.button("Cancel").click()
-            self.until_dialog("also cancels 1 dependent job:")
-            self.assertIn("1 job that you may not see" if self.rights else "invoice", self.dialog())
-            self.button("Back").click()
-            self.until(lambda: not self.dialog())
+        self.js(WITHHOLD_DEPENDENTS)
+        self.button("Cancel").click()
+        self.until_dialog("also cancels 1 dependent job:")
+        self.assertIn("1 job that you may not see" if self.rights else "invoice", self.dialog())
+        self.button("Back").click()
+        self.until(lambda: not self.dialog())
 
     def test_a_cancel_by_filter_names_the_dependents_of_its_sample(self):
         for jobs, dependents in (1, "1 dependent job"), (6, "at least 5 dependent jobs"):

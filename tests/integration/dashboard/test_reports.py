@@ -12,10 +12,6 @@ HOLD_SECOND_STEP = """const real = fetch;
       window.is_held = true;
       return new Promise(() => {});
     };"""
-# Imitates a leader of release 0.10.0, which does not know the filter for every error, and keeps the page's last change recent.
-OLD_LEADER = """const [real, at_ms] = [fetch, Date.now()];
-    Date.now = () => at_ms;
-    window.fetch = (url, options) => real(url.includes("stale=true") ? url : url.replace("error=0", "error=9"), options);"""
 
 
 class ReportsTest(own_cluster.OwnClusterTest):
@@ -160,34 +156,14 @@ class ReportsTest(own_cluster.OwnClusterTest):
         self.until_text("publish was withheld, because the batch failed.")
 
 
-class OldLeaderTest(own_cluster.OwnClusterTest):
-    options = {"environment": {"KATHIKON_HOLD_LEVEL": 9}}
-
-    def test_the_other_errors_remain_after_a_change(self):
-        self.finish(2, "fail", reason="Error: no route", permanent=True)
-        self.finish(1, "fail", reason="Error: bad address", permanent=True)
-        self.show("errors")
-        self.js(OLD_LEADER)
-        for jobs, rest in ("2 jobs", ["Error: bad address"]), ("1 job", []):
-            self.button("Delete…").click()
-            self.button("Delete " + jobs).click()
-            self.until(lambda rest=rest: len(self.rows()) <= len(rest))
-            self.assertEqual([row.split("\n")[0] for row in self.rows()], rest)
-
-
 class LevelTest(own_cluster.OwnClusterTest):
-    options = {"environment": {"KATHIKON_HOLD_LEVEL": 9}}
+    options = {"environment": {"KATHIKON_HOLD_LEVEL": 10}}
 
-    def test_the_coming_raise_is_shown_and_a_schedule_is_saved_before_it(self):
+    def test_the_coming_raise_is_shown(self):
         [node] = self.nodes
         node.kill()
         node.environment = {}
         node.start()
         for page in "", "cluster":
             self.show(page)
-            self.until_text("All nodes support feature level 10. The leader raises the level in")
-        self.show("schedules")
-        self.button("New schedule").click()
-        self.fill(name="nightly", worker="report")
-        self.save()
-        self.assertEqual((self.api("GET", "schedules/nightly")["job"]["worker"], self.api("GET", "cluster")["level"]), ("report", 9))
+            self.until_text("All nodes support feature level 11. The leader raises the level in")

@@ -25,11 +25,9 @@ names = (f"name{number}" for number in itertools.count())
 
 
 class UpdateTest(unittest.TestCase):
-    node_settings = {}
-
     @classmethod
     def setUpClass(cls):
-        [cls.node] = cls.enterClassContext(Cluster(1, segment_size="8M", **cls.node_settings))
+        [cls.node] = cls.enterClassContext(Cluster(1, segment_size="8M"))
 
     def kathikon(self, words, code=0, token="", stdout=subprocess.PIPE):
         environment = {**ENVIRONMENT, "KATHIKON_NODES": self.node.client, "KATHIKON_CONFIG": os.devnull, "KATHIKON_TIMEOUT": f"{HANG_S}s",
@@ -252,18 +250,3 @@ class ScheduleTest(UpdateTest):
         self.cron_set(name, {"reset": None})
         self.assertEqual(self.show_on_terminal(name)[len(first):],
                          [("priority", "0"), ("max attempts", "set by the queue"), ("lease", "set by the queue")])
-
-
-class HeldClusterTest(UpdateTest):
-    node_settings = {"hold_level": 9}
-
-    def test_changes_keep_the_omitted_settings_at_level_9(self):
-        self.assertEqual(json.loads(self.kathikon("--json cluster status").stdout)["level"], 9)
-        self.node.call("PATCH", "/v1/queues/held", QUEUE)
-        self.kathikon("queues set held --backoff-cap 9s --keep-discarded 5")
-        record = self.node.call("PATCH", "/v1/queues/held", {"cancelled_ms": DAY})
-        self.assertEqual({key: record[key] for key in QUEUE}, QUEUE | {"backoff_cap_ms": 9000, "discarded_count": 5, "cancelled_ms": DAY})
-        self.kathikon("cron set held @daily --task report --zone Asia/Tokyo")
-        self.kathikon("cron set held @yearly")
-        record = self.node.call("GET", "/v1/schedules/held")
-        self.assertEqual((record["cron"], record["zone"]), ("@yearly", "Asia/Tokyo"))

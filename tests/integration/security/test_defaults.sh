@@ -36,22 +36,16 @@ stop_node exposed
 passed 'a node behind a proxy grants anonymous access only on request'
 
 # ---- The last user ----
-for level in 9 10; do
-  KATHIKON_HOLD_LEVEL=$level start_node "level$level"
-  quietly "$kathikon" user set admin cluster --token-to admin.token
-  if [ $level = 9 ]; then
-    rejects 1 'user set anonymous none' --token-file admin.token user delete admin
-    quietly "$kathikon" --token-file admin.token user set anonymous none
-  fi
-  quietly "$kathikon" --yes --token-file admin.token user delete admin
-  as_node "level$level" cluster snapshot
-  stop_node "level$level"
-  KATHIKON_HOLD_LEVEL=$level start_node "level$level"
-  as_node "level$level" user set admin cluster
-  as_node "level$level" user delete admin
-  rejects 1 'requires authentication' stats
-  stop_node "level$level"
-done
+start_node last
+quietly "$kathikon" user set admin cluster --token-to admin.token
+quietly "$kathikon" --yes --token-file admin.token user delete admin
+as_node last cluster snapshot
+stop_node last
+start_node last
+as_node last user set admin cluster
+as_node last user delete admin
+rejects 1 'requires authentication' stats
+stop_node last
 passed 'anonymous stays closed after the last user, and the local admin token keeps working'
 
 # ---- The first user, through a follower ----

@@ -22,7 +22,7 @@ from producer_run import ProducerRun
 from settings_run import SettingsRun
 from tester_run import TesterRun
 from token_run import TokenRun
-from worker_run import HOUR, HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, RaisingRun, Run
+from worker_run import HOUR, HOW, ON_CLIENT_PORT, RUNTIMES, BacklogRun, FullRun, GrowingBatchRun, LateTasksRun, Run
 
 PRODUCERS = {path.stem: path for path in (HERE / "producers").iterdir() if path.suffix in HOW}
 TESTERS = {path.stem: path for path in (HERE / "testers").iterdir() if path.suffix in HOW}
@@ -86,8 +86,8 @@ async def judge(node, runtime, row, folder):
         run = (ClustersRun if "second" in row else PoolRun)(node, runtime, row, folder)
     elif "busy" in row:
         run = (MovingRun if "moves" in row else BusyRun)(node, runtime, row, folder)
-    elif "raises" in row:
-        run = RaisingRun(node, runtime, row, folder)
+    elif "declares_late" in row:
+        run = LateTasksRun(node, runtime, row, folder)
     elif "adds" in row:
         run = GrowingBatchRun(node, runtime, row, folder)
     else:
@@ -113,7 +113,7 @@ async def count_failures(node, runs, folder, lanes):
         await asyncio.sleep(number * RAMP_SECONDS)
         failures = 0
         for run in pending:
-            runtime, name, fault, took = await asyncio.create_task(judge(node, *run, folder))  # A task has its own held_level.
+            runtime, name, fault, took = await judge(node, *run, folder)
             failures += bool(fault)
             print(f"{'FAILED' if fault else 'ok':8}{runtime:17}{name:28}{took:5.1f} s  {fault}", flush=True)
         return failures
@@ -125,7 +125,7 @@ def chosen_rows(names):
     rows = [row for file in ("producer_rows.json", "management_rows.json", "tester_rows.json", "rows.json") for row in json.loads((HERE / file).read_text())]
     rows += [{"pools": True, "only": list(PRODUCERS), **row} for row in json.loads((HERE / "pool_rows.json").read_text())]
     rows += [{"calls": True, **row} for row in json.loads((HERE / "call_rows.json").read_text())]
-    rows += [{"leader": True, "level": 10, "waits": True, **row} for row in json.loads((HERE / "leader_rows.json").read_text())]
+    rows += [{"leader": True, "level": 11, "waits": True, **row} for row in json.loads((HERE / "leader_rows.json").read_text())]
     rows += [{"busy": True, "only": list(PRODUCERS), "jobs": [], "backlog": [], "lease_ms": HOUR * 1000, **row}
              for row in json.loads((HERE / "busy_rows.json").read_text())]
     unknown = set(names) - {row["name"] for row in rows}

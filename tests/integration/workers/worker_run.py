@@ -10,7 +10,7 @@ import subprocess
 from pathlib import Path
 
 from holds import Holds
-from nodes import BUILD, ELECTION_MS, FACTOR, HERE, PATIENCE, cluster, environment, held_level, within
+from nodes import BUILD, ELECTION_MS, FACTOR, HERE, PATIENCE, cluster, environment, within
 from proxy import Proxy
 
 HOW = {  # what runs a runtime's file
@@ -479,8 +479,8 @@ class GrowingBatchRun(Run):
         return await super().fault_of_rest(proxy, worker)
 
 
-class RaisingRun(Run):
-    """A row on a separate node, whose feature level rises while the worker runs."""
+class LateTasksRun(Run):
+    """A row whose worker can declare its tasks only after it has claimed a foreign job."""
 
     async def skips_foreign_job(self) -> bool:
         foreign, own = await self.enqueue("foreign"), await self.enqueue("ok")
@@ -491,18 +491,8 @@ class RaisingRun(Run):
         return await within(PATIENCE, has_completed) and story(await self.record("foreign", foreign)) == ""
 
     async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
-        server = self.node.server
-        server.environment = {}
-        await asyncio.to_thread(server.kill, signal.SIGTERM)
-        await asyncio.to_thread(server.start)
-        await asyncio.to_thread(subprocess.run, [BUILD / "kathikon", "cluster", "upgrade", "--yes"], check=True, capture_output=True,
-                                env=environment(KATHIKON_NODES=server.client))
+        proxy.recover()
         return "" if await within(PATIENCE, self.skips_foreign_job) else "the worker still claims the jobs of other tasks"
-
-    async def play(self) -> str:
-        held_level.set(9)  # Each row runs in its own context.
-        async with cluster(1, self.folder) as [self.node]:
-            return await super().play()
 
 
 class FullRun(Run):

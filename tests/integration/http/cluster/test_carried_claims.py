@@ -5,7 +5,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 
 from api import FOREVER_MS, HOUR_MS
-from harness import ELECTION_MS, Cluster, wait_for
+from harness import wait_for
 from nodes import NodesTest
 
 ROUNDS = 20
@@ -66,13 +66,6 @@ class CarriedClaimTest(NodesTest):
         self.assert_rounds_share_entries(self.leader(), 4)
         self.use(self.leader())
         self.assert_rounds_share_entries(self.node, 4)
-
-    def test_a_round_takes_one_entry_at_level_9(self):
-        with Cluster(3, hold_level=9, election_timeout=ELECTION_MS) as nodes:
-            self.use(next(node for node in nodes if node is not nodes.leader()))
-            self.fill(ROUNDS + 3)
-            self.assert_rounds_share_entries(nodes.leader())
-            self.assertRegex(self.node.call("GET", "/metrics"), r"\nkathikon_feature_level 9\n")
 
     def test_a_completion_frees_the_concurrency_limit_for_its_own_claim(self):
         self.call("PATCH", f"queues/{self.queue}", {"executing_max": 1})

@@ -21,6 +21,8 @@ static struct {
     atomic_uint claims;  /* since the last of these */
     atomic_uint between; /* the last two */
     uint64_t number;     /* of sessions */
+    atomic_uint declarations;
+    unsigned full_declarations; /* The first declarations, which find the cluster full. */
 } node;
 
 static void answer_opening(uint8_t version, struct fake_reply *reply)
@@ -57,6 +59,10 @@ static void script(struct fake_server *server, const struct fake_request *reques
         answer_opening(command.session_open.version, reply);
     } else if (command.type == QUERY_WORKERS) {
         answer_list(reply);
+    } else if (command.type == COMMAND_SESSION_TASKS) {
+        if (atomic_fetch_add(&node.declarations, 1) >= node.full_declarations) return;
+        buffer_clear(&reply->result);
+        result_encode_status(&reply->result, command.type, KTH_ERR_MEMORY, "full");
     } else if (command.type == COMMAND_CLAIM) {
         (void)atomic_fetch_add(&node.claims, 1);
         (void)usleep(20000); /* as a claim that waits would */
@@ -66,6 +72,8 @@ static void script(struct fake_server *server, const struct fake_request *reques
 static int setup(void **state)
 {
     node.number = 1;
+    node.full_declarations = 0;
+    atomic_store(&node.declarations, 0);
     atomic_store(&node.wish, SESSION_WISH_NONE);
     atomic_store(&node.asked, 0);
     (void)alarm(hang_ms() / 1000);
@@ -159,6 +167,18 @@ TEST(it_ends_by_itself_when_it_is_to_stop)
     wait_asked(1);
     atomic_store(&node.wish, SESSION_WISH_STOP);
     worker_end(worker, thread);
+}
+
+TEST(a_worker_repeats_its_declaration_until_a_full_cluster_stores_it)
+{
+    pthread_t thread;
+    const struct fake_server *server = *state;
+    node.full_declarations = 2;
+    struct kth_worker *worker = worker_begin(server->address, TTL_MS, &thread);
+    wait_asked(8);
+    kth_worker_stop(worker);
+    worker_end(worker, thread);
+    assert_int_equal(atomic_load(&node.declarations), 3);
 }
 
 EACH_TEST_WITH(setup, teardown)

@@ -81,7 +81,7 @@ void example_claim_5(struct buffer *to)
 void example_query_export_2(struct buffer *to)
 {
     example_query_export(to);
-    (void)command_want_occurrences(to, true);
+    command_want_occurrences(to);
 }
 
 void example_claim_4(struct buffer *to)

@@ -314,7 +314,7 @@ TEST(a_list_has_1_to_1000_actions_and_no_other_command)
     assert_int_equal(decode_list(example_tick, 1, 0), KTH_ERR_INVALID);
 }
 
-TEST(a_snooze_cuts_its_reason_and_can_be_simplified)
+TEST(a_snooze_cuts_its_reason)
 {
     struct command command;
     struct command_snooze snooze = {example_id(1), .delay_ms = 7, .resets_attempts = true,
@@ -330,10 +330,6 @@ TEST(a_snooze_cuts_its_reason_and_can_be_simplified)
     command_encode_whole_snooze(&bytes, &snooze);
     assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
     assert_int_equal(command.snooze.reason.size, KTH_NOTE_MAX);
-    assert_true(command_simplify_snooze(&bytes));
-    assert_false(command_simplify_snooze(&bytes));
-    assert_int_equal(command_min_level(buffer_slice(&bytes)), 6);
-    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
     assert_true(command.snooze.resets_attempts);
     assert_int_equal(command.snooze.delay_ms, 7);
     buffer_clear(&bytes);
