@@ -1,6 +1,8 @@
 #include "node/config/config_internal.h"
 
 #include <ctype.h>
+#include <inttypes.h>
+#include <stddef.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -105,6 +107,13 @@ static enum kth_status number_set(const struct config_key *key, const char *text
     if (rest != NULL && key->type == CONFIG_SIZE) good = unit_apply(rest, &number);
     if (!good && key->type == CONFIG_MS) good = user_input_span(text, &number);
     if (!good) return reject(err, key);
+    if (number > 0 && number < key->min && key->offset == offsetof(struct config, hold_level)) {
+        return error_set(err, KTH_ERR_INVALID,
+                         "this release needs level %" PRIu64 ": reinstall the old release to keep "
+                         "level %" PRIu64 ". To raise the level, remove the hold and follow the "
+                         "upgrade runbook",
+                         key->min, number);
+    }
     if (number < key->min || number > key->max) return reject(err, key);
     memcpy(field, &number, sizeof(number));
     return KTH_OK;

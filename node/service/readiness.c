@@ -64,8 +64,9 @@ static const struct {
                     "not count toward the majority until it has caught up, which needs no command"},
     [READINESS_CATCHING_UP] = {"catching_up", "the node has not caught up with the leader yet"},
     [READINESS_OLD_LEVEL] =
-        {"old_level", "run 'kathikon cluster upgrade' if the other nodes support that "
-                      "level. Otherwise, stop all nodes, upgrade them, and start them again"},
+        {"old_level",
+         "to keep the level, reinstall the old release. To raise it, remove hold_level from all "
+         "nodes. Then run 'kathikon cluster upgrade', or upgrade and start all nodes"},
     [READINESS_CANNOT_FORWARD] = {"cannot_forward",
                                   "this node cannot forward requests to the leader's client port: "
                                   "check the firewall and the leader's advertise_client setting"},
@@ -132,12 +133,7 @@ static bool is_copying(const struct replica_status *status)
 bool readiness_has_old_level(const struct replica_status *status)
 {
     if (!status->is_below_floor || !status->has_data || status->leader_id == 0) return false;
-    if (status->leader_id != status->id) return status->caught_up;
-    for (uint32_t i = 0; i < status->member_count; i++) {
-        uint32_t known = status->members[i].level.known;
-        if (status->members[i].voter && known != 0 && known < LEVEL_SERVED_MIN) return true;
-    }
-    return false;
+    return status->leader_id == status->id ? status->is_floor_blocked : status->caught_up;
 }
 
 static enum readiness judge_follower(const struct replica_status *status, bool forwarding_fails)

@@ -57,8 +57,8 @@ struct port_problems {
 /* Returns the state of a running node. */
 enum readiness readiness_judge(const struct replica_status *status, struct port_problems ports);
 
-/* Returns true if nodes of an older release keep the cluster at a feature level that this release
- * does not serve. A follower concludes that once it has caught up. */
+/* Returns true if other members keep the cluster at a feature level that this release does not
+ * serve. A follower concludes that once it has caught up. */
 bool readiness_has_old_level(const struct replica_status *status);
 
 /* Returns the state's name for the log and the metrics. */

@@ -13,6 +13,7 @@
 #define SILENT_TIMEOUTS  10u /* A member counts as down after this many silent election timeouts. */
 #define RETRY_MS         5000u
 #define COMMAND_SIZE_MAX 64u
+#define LEVEL_HELD_MIN   9u /* No release can hold an older level. */
 
 static uint32_t lower(uint32_t a, uint32_t b)
 {
@@ -110,11 +111,11 @@ static bool has_data(const struct replica *r)
     return fsm_applied_index(r->fsm) > 0;
 }
 
-/* Returns true while a running member of a cluster without data may still report a hold. */
+/* Returns true while a running member may still report its levels. */
 static bool awaits_report(const struct replica *r)
 {
     uint64_t waited_ms = r->now.mono_ms - r->feature_level.leader_since_ms;
-    if (has_data(r) || waited_ms >= r->options.election_timeout_ms) return false;
+    if (waited_ms >= r->options.election_timeout_ms) return false;
     for (uint32_t i = 0; i < r->members.count; i++) {
         uint64_t id = r->members.at[i].id;
         if (feature_level_of(r, id).known == 0 && peer_is_connected(r, id)) return true;
@@ -122,28 +123,50 @@ static bool awaits_report(const struct replica *r)
     return false;
 }
 
+static void on_transferred(void *context, enum kth_status status)
+{
+    if (status != KTH_OK) return;
+    replica_log_event(context, 1,
+                      "event=leader_resigned text=\"this release does not serve the cluster's "
+                      "feature level, so a node of an older release leads. Follow the upgrade "
+                      "runbook\"");
+}
+
+/* Returns true if @member prevents the raise to the floor. A member that is down may hold the level,
+ * and a node that holds a level below its floor does not start. */
+static bool prevents_floor(const struct replica *r, const struct member *member)
+{
+    const struct member_level level = feature_level_of(r, member->id);
+    if (level.known == 0) return fsm_level(r->fsm) >= LEVEL_HELD_MIN;
+    return level.allowed < floor_level(r) || (member->voter && level.known < own_level(r).known);
+}
+
+/* Transfers leadership to a voter of an older release, which can keep serving the level. */
+static void hand_over(struct replica *r)
+{
+    for (uint32_t i = 0; i < r->members.count && r->leader_transfer.done == NULL; i++) {
+        const struct member *member = &r->members.at[i];
+        uint32_t known = feature_level_of(r, member->id).known;
+        if (member->voter && known != 0 && known < own_level(r).known &&
+            voter_is(r, member->id, VOTER_WORKING | VOTER_HAS_WHOLE_LOG)) {
+            leader_transfer_start(r, member->id, on_transferred, r);
+        }
+    }
+}
+
 bool feature_level_may_start(struct replica *r)
 {
-    uint32_t supporting = 0;
-    uint32_t older = 0;
+    uint32_t reports = 0;
+    r->feature_level.is_blocked = false;
     if (!replica_is_below_floor(r)) return true;
     for (uint32_t i = 0; i < r->members.count; i++) {
-        if (!r->members.at[i].voter) continue;
-        uint32_t known = feature_level_of(r, r->members.at[i].id).known;
-        supporting += known >= floor_level(r);
-        older += known != 0 && known < floor_level(r);
+        const struct member *member = &r->members.at[i];
+        reports += member->voter && feature_level_of(r, member->id).known != 0;
+        r->feature_level.is_blocked |= prevents_floor(r, member);
     }
-    uint32_t voters = members_voters(&r->members);
-    if (2 * older >= voters) { /* The raise would stop those voters, and so the cluster. */
-        struct error err;
-        (void)error_set(&err, KTH_ERR_VERSION,
-                        "this kathikond needs feature level %u, but %u of the %u voters run a "
-                        "release that does not support it: stop all nodes, upgrade them, and start "
-                        "them again",
-                        floor_level(r), older, voters);
-        replica_fail(r, &err);
-    }
-    return 2 * supporting > voters && !awaits_report(r);
+    if (!r->feature_level.is_blocked) return reports >= voters_majority(r) && !awaits_report(r);
+    hand_over(r);
+    return false;
 }
 
 /* Returns the level at which a cluster below the floor begins to serve. */

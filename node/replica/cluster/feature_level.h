@@ -4,6 +4,9 @@
  * later level. The leader raises older data to the floor before it accepts a command, and starts a
  * cluster without data at the newest level that its members allow.
  *
+ * A raise to the floor must neither override a hold nor stop a member. The leader therefore gives way
+ * to a voter of an older release, and otherwise waits while a member may not allow the floor.
+ *
  * A raise above the floor ends the chance to roll back. The leader therefore waits until every member
  * has allowed the level for level_raise_delay_ms without interruption. A member allows the levels
  * that its release supports, up to its level_hold. Each leader starts the wait again. */
@@ -16,7 +19,8 @@ struct peer;
 
 struct feature_level {
     uint64_t leader_since_ms;
-    uint32_t next; /* The level that all members allow, or 0 if it is not above the cluster's. */
+    bool is_blocked; /* A member prevents the raise to the floor. */
+    uint32_t next;   /* The level that all members allow, or 0 if it is not above the cluster's. */
     uint64_t raise_ms; /* When the leader proposes `next`. */
     uint64_t retry_ms; /* The earliest time to repeat a proposal. */
 };
@@ -37,8 +41,8 @@ struct member_level feature_level_of(const struct replica *r, uint64_t id);
  * member is down. */
 struct member_level feature_level_common(const struct replica *r);
 
-/* Returns true if this leader has the reports that feature_level_start() needs. Stops the replica
- * if too many voters run a release that does not support the floor. */
+/* Returns true if this leader has the reports that feature_level_start() needs, and no member
+ * prevents the raise to the floor. May start a leadership transfer. */
 bool feature_level_may_start(struct replica *r);
 /* Proposes the first served level if the cluster is below the floor. Call when the leader has applied
  * its log, before it proposes anything else. */

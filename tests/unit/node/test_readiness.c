@@ -39,20 +39,19 @@ TEST(a_node_below_the_floor_is_not_ready)
     expect(false, "old_level");
     readiness_explain(READINESS_OLD_LEVEL, &status, text);
     assert_non_null(strstr(text, "at feature level 1, but"));
-    assert_non_null(strstr(text, "and start them again"));
+    assert_non_null(strstr(text, "upgrade and start all nodes"));
     status.caught_up = false; /* The node may still be replaying old entries. */
     expect(false, "catching_up");
     assert_false(readiness_has_old_level(&status));
 }
 
-TEST(a_leader_that_waits_for_an_older_voter_reports_the_level)
+TEST(a_leader_that_cannot_raise_the_level_reports_it)
 {
     make_healthy(1, 3);
     status.ready = false;
     status.is_below_floor = status.has_data = true;
-    status.members[1].level.known = LEVEL_SERVED_MIN;
     expect(false, "leader_loading");
-    status.members[1].level.known = LEVEL_SERVED_MIN - 1;
+    status.is_floor_blocked = true;
     expect(false, "old_level");
 }
 

@@ -144,30 +144,50 @@ TEST(old_data_is_raised_to_the_floor_before_the_first_command)
     assert_int_equal(done_claim(1, 1, "jobs").count, 1);
 }
 
-TEST(a_leader_that_would_stop_a_majority_exits_instead)
+/* Makes node @id the leader, and expects it to give way to a node that still serves. */
+static void expect_resignation(uint64_t id)
 {
-    begin_at(TOO_OLD);
-    uint64_t upgraded = follower();
-    restart(upgraded);
-    assert_true(status_of(upgraded)->is_below_floor);
-    cluster_allow_failure(cluster, upgraded, true);
     struct ask ask;
-    ask_change(&ask, cluster, ask_leader(cluster), CLUSTER_TRANSFER, upgraded, "");
+    ask_change(&ask, cluster, ask_leader(cluster), CLUSTER_TRANSFER, id, "");
     (void)ask_wait(&ask, 5000);
-    assert_within(5000, !cluster_is_up(cluster, upgraded));
-    assert_non_null(cluster_note(cluster, upgraded, "stop all nodes, upgrade them"));
-    (void)done_enqueue(2, "jobs");
+    assert_within(5000, cluster_note(cluster, id, "event=leader_resigned") != NULL);
+    (void)done_enqueue(10 + (uint32_t)id, "jobs");
     assert_int_equal(level(), TOO_OLD);
 }
 
-TEST(a_minority_below_the_floor_exits_with_the_cause)
+TEST(a_leader_below_the_floor_gives_way_to_an_older_voter)
+{
+    begin_at(TOO_OLD);
+    for (uint64_t id = 1; id < CLUSTER_THREE; id++) { /* First a minority, and then a majority. */
+        restart(id);
+        assert_true(status_of(id)->is_below_floor);
+        expect_resignation(id);
+    }
+    restart(CLUSTER_THREE);
+    assert_int_equal(level(), LEVEL_SERVED_MIN);
+}
+
+TEST(a_level_that_can_be_held_rises_to_the_floor_only_with_every_member)
 {
     begin_at(TOO_OLD);
     stop_all();
     cluster_start(cluster, 1);
     cluster_start(cluster, 2);
+    assert_within(5000, status_of(1)->is_floor_blocked || status_of(2)->is_floor_blocked);
+    cluster_run(cluster, 2 * DELAY_MS);
+    assert_int_equal(status_of(1)->level, TOO_OLD);
+    cluster_start(cluster, 3);
     assert_int_equal(level(), LEVEL_SERVED_MIN);
-    cluster_release(cluster, 3, TOO_OLD);
+}
+
+TEST(a_minority_below_the_floor_exits_with_the_cause)
+{
+    begin_at(1);
+    stop_all();
+    cluster_start(cluster, 1);
+    cluster_start(cluster, 2);
+    assert_int_equal(level(), LEVEL_SERVED_MIN);
+    cluster_release(cluster, 3, 1);
     cluster_allow_failure(cluster, 3, true);
     cluster_start(cluster, 3);
     assert_within(5000, !cluster_is_up(cluster, 3));
