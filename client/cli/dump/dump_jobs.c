@@ -36,51 +36,6 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct kth_id));
 }
 
-/* Returns the cached state of dependency @id, or NULL if no job on the current page depends on that
- * job. */
-static uint8_t *state_find(const struct dump_jobs *dump, const struct kth_id *id)
-{
-    size_t count = dump->states.size;
-    if (count == 0) return NULL;
-    const struct kth_id *first = (const struct kth_id *)dump->awaited.data;
-    const struct kth_id *found = bsearch(id, first, count, sizeof(*id), by_bytes);
-    return found == NULL ? NULL : &dump->states.data[found - first];
-}
-
-/* Sets *@awaited_out if dependency @id still blocks a job whose --if-failed rule is @if_failed. A
- * dependency that no longer exists counts as finished. */
-static enum kth_status is_awaited(struct dump_jobs *dump, const struct kth_id *id,
-                                  uint8_t if_failed, bool *awaited_out)
-{
-    const uint8_t *known = state_find(dump, id);
-    int state = known == NULL ? 0 : *known;
-    if (known == NULL) {
-        struct kth_job *job = NULL;
-        enum kth_status status = kth_get(dump->cli->client, id, &job);
-        if (status != KTH_OK && status != KTH_ERR_NOT_FOUND) return status;
-        if (status == KTH_OK) state = job->state;
-        kth_job_free(job);
-    }
-    bool failed = state == KTH_JOB_CANCELLED || state == KTH_JOB_DISCARDED;
-    *awaited_out = state != 0 && (!has_ended(state) || (failed && if_failed == KTH_IF_FAILED_WAIT));
-    return KTH_OK;
-}
-
-/* Finds the dependencies that the job still waits for, which a record of version 1 does not say. */
-static enum kth_status narrow_dependencies(struct dump_jobs *dump, struct job_export *export)
-{
-    struct kth_id after[KTH_AFTER];
-    uint8_t if_failed = 0;
-    size_t count = export->waits_for == 0 ? 0 : kth_job_after(&export->job, after, &if_failed);
-    for (size_t i = 0; i < count; i++) {
-        bool awaited = false;
-        enum kth_status status = is_awaited(dump, &after[i], if_failed, &awaited);
-        if (status != KTH_OK) return status;
-        if (!awaited) export->waits_for &= ~((uint64_t)1 << i);
-    }
-    return KTH_OK;
-}
-
 enum kth_status dump_end_line(struct dump_jobs *dump, const struct kth_job *job)
 {
     const struct buffer *line = output_writer()->to;
@@ -92,18 +47,14 @@ enum kth_status dump_end_line(struct dump_jobs *dump, const struct kth_job *job)
     return is_added ? KTH_OK : KTH_ERR_IO;
 }
 
-static enum kth_status job_put(void *context, const struct job_export *fetched)
+static enum kth_status job_put(void *context, const struct job_export *export)
 {
     struct dump_jobs *dump = context;
-    struct job_export export = *fetched;
-    const struct kth_job *job = &export.job;
+    const struct kth_job *job = &export->job;
     struct kth_id batch;
     struct kth_id original;
-    dump->has_exports = export.version == JOB_EXPORT_VERSION;
-    enum kth_status status = dump->has_exports ? KTH_OK : narrow_dependencies(dump, &export);
-    if (status != KTH_OK) return status;
     output_open();
-    job_dump_add_line(output_writer(), &export, &dump->source);
+    job_dump_add_line(output_writer(), export, &dump->source);
     uint64_t members = dump_callbacks_members(&dump->callbacks, &job->id);
     if (members > 0) json_add_u64(output_writer(), "batch_members", members);
     if (dump->reads_reruns && kth_job_rerun_of(job, &original)) {
@@ -111,7 +62,7 @@ static enum kth_status job_put(void *context, const struct job_export *fetched)
     }
     bool is_member = job_batch_find(slice_of(job->options.data, job->options.size), &batch);
     if (is_member) dump_callbacks_add_pending(&dump->callbacks, &batch, output_writer());
-    status = dump_end_line(dump, job);
+    enum kth_status status = dump_end_line(dump, job);
     if (status != KTH_OK) return status;
     dump->jobs++;
     dump->members += is_member && !has_ended(job->state);
@@ -218,53 +169,6 @@ static enum kth_status postponed_put(struct dump_jobs *dump)
 
 /* ---- Pages ---- */
 
-static enum kth_status state_note(void *context, const struct job_export *export)
-{
-    uint8_t *state = state_find(context, &export->job.id);
-    if (state != NULL) *state = export->job.state;
-    return KTH_OK;
-}
-
-/* A node that stores args on disk also reports unmet dependencies, so the state is not needed. */
-static void state_skip(void *context, const struct kth_id *id)
-{
-    (void)context;
-    (void)id;
-}
-
-/* Sorts @ids and removes duplicates. Returns the new count. */
-static size_t ids_sort(struct kth_id *ids, size_t count)
-{
-    size_t kept = 0;
-    if (count > 0) qsort(ids, count, sizeof(*ids), by_bytes);
-    for (size_t i = 0; i < count; i++) {
-        if (kept == 0 || !kth_id_equal(&ids[kept - 1], &ids[i])) ids[kept++] = ids[i];
-    }
-    return kept;
-}
-
-/* Fetches, in bulk, the state of every job that a job on this page depends on. */
-static enum kth_status awaited_find(struct dump_jobs *dump, const struct kth_job_list *list)
-{
-    struct kth_id after[KTH_AFTER];
-    uint8_t if_failed = 0;
-    buffer_clear(&dump->awaited);
-    buffer_clear(&dump->states);
-    if (dump->state != KTH_JOB_SCHEDULED || dump->has_exports) return KTH_OK;
-    for (size_t i = 0; i < list->count; i++) {
-        size_t count = kth_job_after(&list->jobs[i], after, &if_failed);
-        buffer_put(&dump->awaited, after, count * sizeof(*after));
-    }
-    if (dump->awaited.size == 0 && !dump->awaited.failed) return KTH_OK;
-    struct kth_id *ids = (struct kth_id *)dump->awaited.data;
-    size_t count = ids_sort(ids, dump->awaited.size / sizeof(*ids));
-    uint8_t *states = buffer_grow(&dump->states, count);
-    if (states == NULL || dump->awaited.failed) return KTH_ERR_NOMEM;
-    memset(states, 0, count);
-    const struct job_details_sink sink = {.take = state_note, .lost = state_skip, .context = dump};
-    return job_details_read(dump->cli->client, ids, count, &sink);
-}
-
 /* Returns true if a retryable job became due between the start of the dump and @now_ms. The listing
  * can miss such a job, because the cluster moves it to the front of the retryable list without
  * emitting an event. */
@@ -294,8 +198,6 @@ static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_lis
 {
     struct kth_id ids[PAGE];
     size_t count = 0;
-    enum kth_status status = awaited_find(dump, list);
-    if (status != KTH_OK) return status;
     for (size_t i = 0; i < list->count && i < PAGE; i++) {
         const struct kth_job *job = &list->jobs[i];
         if (now_ms == 0) {
@@ -305,7 +207,7 @@ static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_lis
             ids[count++] = job->id;
         }
     }
-    status = jobs_put(dump, ids, count);
+    enum kth_status status = jobs_put(dump, ids, count);
     return status == KTH_OK ? follow(dump) : status;
 }
 
@@ -382,8 +284,6 @@ enum kth_status dump_jobs_begin(struct dump_jobs *dump, struct cli *cli)
     *dump = (struct dump_jobs){.cli = cli};
     dump_writer_init(&dump->writer, stdout);
     dump_callbacks_init(&dump->callbacks);
-    buffer_init(&dump->awaited, PAGE * KTH_AFTER * sizeof(struct kth_id));
-    buffer_init(&dump->states, PAGE * KTH_AFTER);
     buffer_init(&dump->postponed, POSTPONED_MAX * sizeof(struct kth_id));
     buffer_init(&dump->retries, POSTPONED_MAX * sizeof(struct kth_id));
     kth_events_options_init(&dump->events);
@@ -422,8 +322,6 @@ void dump_jobs_end(struct dump_jobs *dump, bool is_whole)
 {
     dump_writer_finish(&dump->writer, is_whole);
     dump_callbacks_release(&dump->callbacks);
-    buffer_release(&dump->awaited);
-    buffer_release(&dump->states);
     buffer_release(&dump->postponed);
     buffer_release(&dump->retries);
 }

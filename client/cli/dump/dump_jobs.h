@@ -14,7 +14,6 @@ struct dump_jobs {
     struct dump_callbacks callbacks;
     struct dump_source source;
     uint64_t applied_index; /* With --stale, the node's log index at the start. Otherwise 0. */
-    bool has_exports;       /* The node returns records that say which dependencies are unmet. */
     bool reads_reruns;      /* The cluster's jobs read the result of a rerun, not the original's. */
     struct kth_events_options events;
     int state; /* The job state being listed. States with lower values were already listed. */
@@ -22,9 +21,7 @@ struct dump_jobs {
     struct buffer postponed;
     /* Ids of the current queue's retryable jobs that were written and may become due. */
     struct buffer retries;
-    struct buffer awaited; /* Sorted ids of the jobs that the current page's jobs depend on. */
-    struct buffer states;  /* The state of each job in `awaited`, or 0 if the job was deleted. */
-    uint64_t jobs;         /* Lines written. */
+    uint64_t jobs;    /* Lines written. */
     uint64_t late;    /* Lines written for jobs that were enqueued or requeued during the dump. */
     uint64_t members; /* Number of unfinished jobs that belong to a batch. */
     uint64_t lost;    /* Number of jobs that were skipped because their args are lost. */
