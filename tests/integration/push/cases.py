@@ -59,7 +59,7 @@ def test_a_response_completes_fails_or_discards(rig: Rig) -> None:
 
 
 def test_a_handled_success_needs_no_ping(rig: Rig) -> None:
-    rig.work("--require-handled")
+    rig.work()
     for status, body in (204, ""), (200, "[1]"), (201, "Done"), (200, ""), (200, " <p>"):
         reaches(rig.enqueue(status, body, {"Content-Type": "text/html"}), "completed")
     assert (len(rig.seen), rig.pings) == (5, 1)
@@ -549,7 +549,6 @@ def test_invalid_settings_are_usage_errors(rig: Rig) -> None:
         f"--url {rig.url} --url-cert certs/worker.crt": "--url-key",
         f"--url {rig.url} --exec true": "--exec",
         f"--url {rig.url} --signal-early": "--exec",
-        "--exec true --require-handled": "--url",
         "--exec true --time-limit 1s": "--url",
     }.items():
         done = subprocess.run(["kathikon", "work", *flags.split()], capture_output=True, text=True, timeout=HANG_S)
