@@ -45,8 +45,8 @@ struct call {
     bool any_node;    /* The call does not need the leader. */
     bool stale;       /* The node responds from its local state. Implies any_node. */
     bool keeps_order; /* See is_shared in call_engine.h. */
-    /* Send the command in the version whose result has details such as the stored ids of an enqueue
-     * or the group of a job. */
+    /* Send an enqueue or a claim in the version whose result has details such as the stored ids or
+     * the group of a job. A query always gets its full result. */
     bool wants_details;
     /* The caller recognizes jobs whose contents are hidden; see command/queries/operate.h. */
     bool accepts_hidden;

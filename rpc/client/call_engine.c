@@ -114,6 +114,7 @@ static uint32_t reply_ms_of(const struct call *call, uint64_t now_ms)
 static bool encode_again(struct call *call, uint64_t now_ms)
 {
     if (call->prepare != NULL && !call->prepare(call, now_ms)) return false;
+    query_raise_version(&call->command, 0);
     if (call->accepts_hidden) query_accept_hidden(&call->command);
     if (!call->wants_details) return true;
     command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);

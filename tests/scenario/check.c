@@ -361,7 +361,7 @@ static void expect_occurrence(struct world *world, struct words *words)
     buffer_init(&query, KTH_COMMAND_BYTES_MAX);
     buffer_init(&answer, KTH_RESULT_BYTES_MAX);
     command_encode_query_export(&query, &(struct query_export){.id = world_name(world, name)->id});
-    command_want_occurrences(&query);
+    query_raise_version(&query, 0);
     struct result_header header = world_ask(world, &query, &answer);
     if (header.status != KTH_OK || job_export_decode(header.body, &export) != KTH_OK) {
         blame("'%s' cannot be exported", name);

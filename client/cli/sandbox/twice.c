@@ -180,6 +180,7 @@ bool twice_advance(struct twice *twice)
         const struct query_export query = {.id = held_job_at(twice, twice->started)->id};
         size_t begin = frame_begin(&twice->requests);
         command_encode_query_export(&twice->requests, &query);
+        query_raise_version(&twice->requests, begin + FRAME_HEADER_BYTES);
         request_end(twice, begin, twice->started++);
     }
     return twice->finished == count;

@@ -8,6 +8,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/queries/operate.h"
+#include "raft_fsm/command/types/error_worker.h"
 #include "rpc/client/values/payload.h"
 
 static_assert(KTH_AFTER == KTH_AFTER_MAX, "the public constant must match limits.h");
@@ -28,12 +29,12 @@ struct job_holder {
 enum kth_status client_job_read(struct slice body, struct kth_job **job_out)
 {
     struct kth_job job;
-    if (kth_job_decode(body.data, body.size, &job) != KTH_OK) return KTH_ERR_FORMAT;
+    if (!job_result_decode(body, &job)) return KTH_ERR_FORMAT;
     struct job_holder *holder = malloc(sizeof *holder + body.size + job.args_raw);
     if (holder == NULL) return KTH_ERR_NOMEM;
     memcpy(holder->record, body.data, body.size);
-    enum kth_status status = kth_job_decode(holder->record, body.size, &holder->job);
-    KTH_ASSERT(status == KTH_OK);
+    bool is_valid = job_result_decode(slice_of(holder->record, body.size), &holder->job);
+    KTH_ASSERT(is_valid);
     uint8_t *args = holder->record + body.size;
     if (job.args_raw != 0 &&
         payload_unpack(slice_of(job.args.data, job.args.size), job.args_raw, args)) {
@@ -129,7 +130,7 @@ enum kth_status kth_find(struct kth_client *client, const struct kth_job_filter 
     return kth_group_jobs(client, filter == NULL ? NULL : &any_group, limit, cursor, list_out);
 }
 
-/* Encodes @query, as a search if it selects a @group or a label. Every release supports the plain query. */
+/* Encodes @query, as a search if it selects a @group or a label. */
 static void encode_list(struct buffer *to, const struct query_jobs *query, struct slice group,
                         bool matches_label)
 {

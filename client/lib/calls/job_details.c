@@ -24,7 +24,6 @@ static void submit(struct fetch *fetch, size_t place, const struct kth_id *id)
     call_reset(call);
     buffer_clear(&call->command);
     command_encode_query_export(&call->command, &(struct query_export){.id = *id});
-    call->wants_details = true;
     call->stale = fetch->client->stale;
     call->deadline_ms = client_deadline_ms(fetch->client, 0);
     fetch->over[place] = false;

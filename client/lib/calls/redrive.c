@@ -55,7 +55,7 @@ static enum kth_status move_page(struct redrive *redrive, const struct kth_job_l
     return status;
 }
 
-/* Lists the page at @cursor, with the options that name each job's source. */
+/* Lists the page at @cursor. */
 static enum kth_status fetch_page(const struct redrive *redrive, struct query_jobs query,
                                   const char *cursor, struct kth_job_list **page_out)
 {
@@ -65,7 +65,6 @@ static enum kth_status fetch_page(const struct redrive *redrive, struct query_jo
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_query_jobs(&call.command, &query);
-    command_raise_version(&call.command, COMMAND_VERSION_LEVEL_4);
     status = client_request(redrive->client, &call);
     return list_take(redrive->client, status, &call, &list_jobs, page_out);
 }

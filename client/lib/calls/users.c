@@ -78,7 +78,6 @@ enum kth_status kth_users(struct kth_client *client, uint32_t limit, const char 
         client, &(struct page_request){QUERY_USERS, limit, cursor}, list_out, &call);
     if (status != KTH_OK) return status;
     call.stale = false;
-    command_allow_all_verbs(&call.command);
     return list_take(client, client_request(client, &call), &call, &users, list_out);
 }
 

@@ -312,7 +312,6 @@ void client_query(const struct kth_client *client, struct call *call)
 {
     call_init(call, KTH_COMMAND_BYTES_MAX);
     call->stale = client->stale;
-    call->wants_details = true;
     call->accepts_hidden = client->accepts_hidden;
 }
 

@@ -48,3 +48,9 @@ bool job_decode_with_workers(struct slice record, struct kth_job *job_out,
     }
     return reader_done(&extras);
 }
+
+bool job_result_decode(struct slice record, struct kth_job *job_out)
+{
+    struct error_worker workers[KTH_ERRORS_MAX];
+    return job_decode_with_workers(record, job_out, workers);
+}

@@ -37,4 +37,7 @@ struct slice error_worker_encode(const struct error_worker *worker,
 bool job_decode_with_workers(struct slice record, struct kth_job *job_out,
                              struct error_worker workers_out[KTH_ERRORS_MAX]);
 
+/* Works like job_decode_with_workers(), but discards the workers. */
+bool job_result_decode(struct slice record, struct kth_job *job_out);
+
 #endif

@@ -3,6 +3,7 @@
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
+#include "raft_fsm/command/types/error_worker.h"
 #include "rpc/api/api_internal.h"
 #include "rpc/api/bulk/ndjson_body.h"
 #include "rpc/api/parse/new_job.h"
@@ -179,8 +180,7 @@ static bool take_imported(struct ndjson_body *lines, struct ndjson_group *group)
         ndjson_count(lines, true);
         return false;
     }
-    struct slice body = group->upstream.call.body;
-    bool waits = kth_job_decode(body.data, body.size, &job) == KTH_OK &&
+    bool waits = job_result_decode(group->upstream.call.body, &job) &&
                  job.state == KTH_JOB_SCHEDULED && job.available_at_ms == IMPORTED_JOB_NEVER_MS;
     if (waits) {
         buffer_clear(bytes);

@@ -100,9 +100,7 @@ static void send_query(struct api_request *request, struct slice cursor)
     }
     /* Copy the cursor, because it points into the previous result. */
     if (cursor.size > 0) memcpy(name, cursor.data, cursor.size);
-    struct buffer *command = api_command(request);
-    command_encode_query_page(command, QUERY_USERS, &query);
-    command_allow_all_verbs(command);
+    command_encode_query_page(api_command(request), QUERY_USERS, &query);
     api_call(request, on_users);
 }
 

@@ -22,14 +22,7 @@ static bool put_row(struct list *list, struct reader *reader)
     return true;
 }
 
-static void encode_page(struct list *list, struct buffer *to)
-{
-    const struct query_page query = {.limit = list->limit, .cursor = list->cursor};
-    command_encode_query_page(to, QUERY_USERS, &query);
-    command_allow_all_verbs(to);
-}
-
-static const struct list_kind users = {.name = "users", .encode = encode_page, .put_row = put_row};
+static const struct list_kind users = {.name = "users", .query = QUERY_USERS, .put_row = put_row};
 
 void users_list(struct api_request *request)
 {
@@ -55,9 +48,7 @@ void user_show(struct api_request *request)
         api_reject(request, KTH_ERR_NOT_FOUND, NULL, "invalid user name");
         return;
     }
-    struct buffer *command = api_command(request);
-    user_encode_find(request->names[0], command);
-    command_allow_all_verbs(command);
+    user_encode_find(request->names[0], api_command(request));
     api_call(request, on_user);
 }
 

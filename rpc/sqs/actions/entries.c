@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/types/error_worker.h"
 
 #define ENTRY_COMMAND_MAX 256u
 
@@ -138,8 +139,7 @@ bool sqs_entries_read_items(struct sqs_request *request,
 bool sqs_entry_read_job(const struct sqs_entry *entry, struct kth_job *job_out)
 {
     const struct call *call = &entry->upstream.call;
-    return entry->is_called && call->status == KTH_OK &&
-           kth_job_decode(call->body.data, call->body.size, job_out) == KTH_OK;
+    return entry->is_called && call->status == KTH_OK && job_result_decode(call->body, job_out);
 }
 
 /* ---- Responding ---- */

@@ -81,7 +81,7 @@ void example_claim_5(struct buffer *to)
 void example_query_export_2(struct buffer *to)
 {
     example_query_export(to);
-    command_want_occurrences(to);
+    query_raise_version(to, 0);
 }
 
 void example_claim_4(struct buffer *to)

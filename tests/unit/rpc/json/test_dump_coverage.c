@@ -223,7 +223,7 @@ static void dump_job(struct fixture *from, const struct kth_id *id, struct buffe
     struct slice body;
     struct json_out out;
     command_encode_query_export(fx_query(from), &(struct query_export){.id = *id});
-    command_want_occurrences(&from->query);
+    query_raise_version(&from->query, 0);
     assert_int_equal(fx_ask(from, &body), KTH_OK);
     assert_int_equal(job_export_decode(body, &export), KTH_OK);
     struct slice stored = slice_of(job->args.data, job->args.size);
