@@ -26,8 +26,10 @@ enum job_format {
     /* Only for job_read_imported(): a job exported from another cluster's API. */
     JOB_FORMAT_IMPORT,
     JOB_FORMAT_LINE, /* A line of `enqueue --jsonl` or of a spool file. */
+    /* Only for reading: like JOB_FORMAT_LINE, but an invalid trace is ignored. */
+    JOB_FORMAT_SPOOL,
     /* Only for reading: the `options` column of the outbox, which is a line with only the job's
-     * options. */
+     * options. An invalid trace is ignored. */
     JOB_FORMAT_OPTIONS,
     JOB_FORMAT_DUMP, /* A line of `cluster dump`. Ignores unknown keys. */
 };

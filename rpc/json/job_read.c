@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/base/text.h"
 #include "rpc/json/job_format.h"
 #include "rpc/json/user_input.h"
 
@@ -39,9 +40,9 @@ enum key {
     RATE_PERIOD_MS,
     EXPIRES_AT_MS,
     EXPIRES_IN_MS,
+    TRACE,
     LINE_KEYS,
-    TRACE = LINE_KEYS,
-    MEMBER,
+    MEMBER = LINE_KEYS,
     MEMBER_TOKEN,
     HTTP_KEYS,
     UNIQUE_MS = HTTP_KEYS,
@@ -86,7 +87,7 @@ static const char *const keys[ALL_KEYS] = {
 
 static bool is_line(enum job_format format)
 {
-    return format == JOB_FORMAT_LINE || format == JOB_FORMAT_OPTIONS;
+    return format == JOB_FORMAT_LINE || format == JOB_FORMAT_SPOOL || format == JOB_FORMAT_OPTIONS;
 }
 
 static void reject(struct fields *fields, enum key key, const char *reason)
@@ -286,6 +287,17 @@ static void read_expiry(struct fields *fields, enum job_format format, struct jo
     }
 }
 
+/* A relay's producer has already been told that its job is stored, so an invalid trace must not cost
+ * that job. */
+static void read_trace(struct fields *fields, enum job_format format, struct slice *trace)
+{
+    if (fields->fault.status != KTH_OK) return;
+    read_text(fields, TRACE, KTH_TRACE_MAX, trace);
+    if (format != JOB_FORMAT_SPOOL && format != JOB_FORMAT_OPTIONS) return;
+    if (fields->fault.status == KTH_ERR_INVALID) fields->fault.status = KTH_OK;
+    if (!text_is_printable_utf8(*trace)) *trace = slice_of(NULL, 0);
+}
+
 static void read_options(struct fields *fields, enum job_format format, struct job_fields *job)
 {
     struct job_spec *spec = &job->spec;
@@ -302,7 +314,7 @@ static void read_options(struct fields *fields, enum job_format format, struct j
     read_after(fields, format, job);
     read_group(fields, &job->group);
     read_expiry(fields, format, &job->expiry);
-    read_text(fields, TRACE, KTH_TRACE_MAX, &job->trace);
+    read_trace(fields, format, &job->trace);
 }
 
 /* ---- The job ---- */
@@ -378,7 +390,7 @@ static bool read_job(struct fields *fields, enum job_format format, struct job_f
                      struct field_error *error_out)
 {
     if (format != JOB_FORMAT_OPTIONS) read_spec(fields, format, &job->spec);
-    if (format == JOB_FORMAT_HTTP || format == JOB_FORMAT_LINE) {
+    if (format == JOB_FORMAT_HTTP || format == JOB_FORMAT_LINE || format == JOB_FORMAT_SPOOL) {
         read_schedule(fields, &job->spec);
         read_member_lease(fields, &job->member_lease);
     }
@@ -402,11 +414,6 @@ static void init_options(struct fields *fields, struct slice object, struct buff
     ignore_keys(fields, WORKER, IN_MS);
     fields->keys = keys;
     fields->count = TRACE + 1;
-    /* The row's transaction has committed, so an invalid trace must not cost its job. */
-    struct slice trace = fields->values[TRACE];
-    if (trace.size > 0 && (json_type(trace) != JSON_TEXT || trace.size - 2 > KTH_TRACE_MAX)) {
-        ignore_keys(fields, TRACE, TRACE);
-    }
 }
 
 bool job_read(struct slice object, enum job_format format, struct buffer *texts,
@@ -421,8 +428,7 @@ bool job_read(struct slice object, enum job_format format, struct buffer *texts,
     } else if (format == JOB_FORMAT_OPTIONS) {
         init_options(&fields, object, texts);
     } else {
-        fields_init(&fields, object, keys, format == JOB_FORMAT_LINE ? LINE_KEYS : HTTP_KEYS,
-                    texts);
+        fields_init(&fields, object, keys, is_line(format) ? LINE_KEYS : HTTP_KEYS, texts);
     }
     return read_job(&fields, format, job, error_out);
 }

@@ -32,7 +32,7 @@ static bool time_read(const char *text, uint64_t *ms_out)
 static enum kth_status line_read(struct slice text, struct job_line *line, struct job_fields *job,
                                  struct error *err)
 {
-    enum kth_status status = job_line_open(line, text, JOB_FORMAT_LINE, job, err);
+    enum kth_status status = job_line_open(line, text, JOB_FORMAT_SPOOL, job, err);
     if (status != KTH_OK || !kth_id_is_zero(&job->spec.id)) return status;
     job_line_close(line);
     return error_set(
@@ -40,11 +40,10 @@ static enum kth_status line_read(struct slice text, struct job_line *line, struc
         "id: is required, so that the relay can resend the job without creating a duplicate");
 }
 
-/* Decodes the trace at the end of a spool line into @memory. Returns an empty slice if the trace is
- * missing or has an impossible length.
+/* Decodes the whitespace form of a trace, at the end of a spool line, into @memory. Returns an empty
+ * slice if the trace is missing or invalid, because the cluster would reject its job.
  *
- * Each bit is a space (0) or a tab (1), because a relay rejects a line with an unknown key. A relay
- * keeps the trailing whitespace when it rewrites a file. */
+ * Each bit is a space (0) or a tab (1). A relay keeps the whitespace when it rewrites a file. */
 static struct slice trace_decode(struct slice line, uint8_t memory[KTH_TRACE_MAX])
 {
     size_t begin = line.size;
@@ -57,7 +56,8 @@ static struct slice trace_decode(struct slice line, uint8_t memory[KTH_TRACE_MAX
     for (size_t i = 0; i < bits; i++) {
         if (line.data[begin + i] == '\t') memory[i / 8] |= (uint8_t)(0x80u >> (i % 8));
     }
-    return slice_of(memory, bits / 8);
+    const struct slice trace = slice_of(memory, bits / 8);
+    return text_is_printable_utf8(trace) ? trace : slice_of(NULL, 0);
 }
 
 static enum kth_status columns_read(const struct relay_row *row, struct job_line *line,
@@ -109,9 +109,7 @@ enum kth_status relay_row_job(const struct relay_row *row, struct job_line *line
                                                 : columns_read(row, line, &job, err);
     if (status != KTH_OK) return status;
     uint8_t trace[KTH_TRACE_MAX];
-    if (row->line.size > 0) job.trace = trace_decode(row->line, trace);
-    /* The cluster would reject the job because of a damaged trace. */
-    if (!text_is_printable_utf8(job.trace)) job.trace = slice_of(NULL, 0);
+    if (row->line.size > 0 && job.trace.size == 0) job.trace = trace_decode(row->line, trace);
     job.called_ms = call_time(row, &job);
     if (job_line_encode(line, &job, job_out)) return KTH_OK;
     job_line_close(line);

@@ -119,12 +119,23 @@ static bool is_for_spool(const struct pending_job *job)
            text_is_utf8(fields.unique.key);
 }
 
+/* Appends the bits of @trace as spaces and tabs, because the previous release's relay rejects a line
+ * with the key `trace`. */
+static void trace_put(struct buffer *to, struct slice trace)
+{
+    for (size_t i = 0; i < 8 * trace.size; i++) {
+        buffer_put_u8(to, (trace.data[i / 8] & 0x80u >> i % 8) != 0 ? '\t' : ' ');
+    }
+}
+
 bool spool_line(const struct pending_job *job, struct buffer *to)
 {
     struct json_out out;
     struct job_fields fields;
     if (!is_for_spool(job)) return false;
     job_fields_decode(&job->spec, &fields);
+    const struct slice trace = fields.trace;
+    fields.trace = slice_of(NULL, 0);
     json_out_init(&out, to);
     out.plain = true;
     json_open_object(&out);
@@ -132,6 +143,7 @@ bool spool_line(const struct pending_job *job, struct buffer *to)
     job_write(&out, &fields, JOB_FORMAT_LINE);
     job_write_payload(&out, "args", fields.spec.args, JOB_FORMAT_LINE);
     json_close_object(&out);
+    trace_put(to, trace);
     buffer_put_u8(to, '\n');
     return true;
 }

@@ -61,3 +61,18 @@ mv spool/refused/*.jobs spool
 relay "$kathikon" refused=0
 expect_trace "$id"
 passed "a job that the relay of $version has rejected keeps its trace"
+
+keyed_line() { printf '{"id":"%032x","worker":"w","trace":"%s"}\n' "$1" "$trace"; } # NUMBER
+keyed_line 2 >spool/1.jobs
+relay "$kathikon" 'new=1 known=0 duplicate=0 refused=0'
+expect_trace "$(printf %032x 2)"
+keyed_line 3 | "$kathikon" enqueue --jsonl - >/dev/null || fail 'enqueue --jsonl rejects the key trace'
+expect_trace "$(printf %032x 3)"
+passed "the relay and enqueue --jsonl read the key trace"
+
+pick_port
+keyed_line 4 | "$kathikon" --nodes "127.0.0.1:$port" --timeout 100ms enqueue --jsonl - --spool spool >out 2>&1 ||
+  fail "the CLI does not spool the job: $(cat out)"
+relay "$release/bin/kathikon" 'new=1 known=0 duplicate=0 refused=0'
+expect_trace "$(printf %032x 4)"
+passed "the relay of $version delivers a traced job that today's CLI has spooled"

@@ -72,6 +72,45 @@ TEST(a_spooled_job_with_a_missing_or_damaged_trace_is_delivered_without_a_trace)
     assert_trace(line_ending_in("\t", 8), "");
 }
 
+/* Returns a spool line whose key `trace` has the JSON @value. It is valid until the next call. */
+static struct relay_row line_with_trace(const char *value, const char *suffix)
+{
+    static char text[4 * KTH_TRACE_MAX];
+    (void)snprintf(text, sizeof(text),
+                   "{\"id\":\"000102030405060708090a0b0c0d0e0f\",\"worker\":\"w\",\"trace\":%s}%s",
+                   value, suffix);
+    return (struct relay_row){.line = slice_text(text)};
+}
+
+TEST(the_trace_key_of_a_spooled_job_wins_over_its_whitespace)
+{
+    char escaped[2 * KTH_TRACE_MAX];
+    char longest[KTH_TRACE_MAX + 1];
+    (void)snprintf(escaped, sizeof(escaped), "\"\\\"%0*d\"", (int)KTH_TRACE_MAX - 1, 0);
+    (void)snprintf(longest, sizeof(longest), "\"%0*d", (int)KTH_TRACE_MAX - 1, 0);
+    assert_trace(line_with_trace("\"00-t shop=7\"", ""), "00-t shop=7");
+    assert_trace(line_with_trace("\"b\"", BITS_OF_A), "b");
+    assert_trace(line_with_trace(escaped, ""), longest);
+}
+
+TEST(an_invalid_trace_key_of_a_spooled_job_is_ignored)
+{
+    char too_long[2 * KTH_TRACE_MAX];
+    (void)snprintf(too_long, sizeof(too_long), "\"%0*d\"", (int)KTH_TRACE_MAX + 1, 0);
+    const char *const values[] = {"null", "\"\"", "7", "{}", "\"b\\n\"", "\"\\u0000\"", too_long};
+    for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++) {
+        assert_trace(line_with_trace(values[i], ""), "");
+        assert_trace(line_with_trace(values[i], BITS_OF_A), "a");
+    }
+}
+
+TEST(an_invalid_trace_hides_no_other_error)
+{
+    const struct relay_row row = line_with_trace("7,\"priority\":-1", "");
+    assert_int_equal(relay_row_job(&row, &line, &job, &err), KTH_ERR_INVALID);
+    assert_string_equal(err.text, "priority: expected an integer from 0 to 65535");
+}
+
 TEST(an_outbox_row_keeps_a_valid_trace_and_is_delivered_without_an_invalid_trace)
 {
     char too_long[2 * KTH_TRACE_MAX];
@@ -80,6 +119,7 @@ TEST(an_outbox_row_keeps_a_valid_trace_and_is_delivered_without_an_invalid_trace
     assert_trace(row_of("", "", "{\"trace\":null}"), "");
     assert_trace(row_of("", "", "{\"trace\":{}}"), "");
     assert_trace(row_of("", "", "{\"trace\":\"a\\n\"}"), "");
+    assert_trace(row_of("", "", "{\"trace\":\"\\u0000\"}"), "");
     assert_trace(row_of("", "", too_long), "");
 }
 

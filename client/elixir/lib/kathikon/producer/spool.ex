@@ -162,7 +162,7 @@ defmodule Kathikon.Spool do
     JSON.encode!(body, "job") <> suffix <> "\n"
   end
 
-  # Returns the bits of the current trace context as spaces and tabs, because a spool line has no key for it.
+  # Returns the bits of the current trace context as spaces and tabs, which every release's relay reads.
   defp trace_suffix do
     context = Trace.current() || ""
     for <<bit::1 <- context>>, into: "", do: if(bit == 0, do: " ", else: "\t")

@@ -82,8 +82,8 @@ module Kathikon
       Kathikon.to_json(body)
     end
 
-    # Returns the bits of the job's trace context as spaces and tabs, because a spool line has no key for
-    # a trace. It omits the `tracestate` if the result would be longer than `bytes_max`.
+    # Returns the bits of the job's trace context as spaces and tabs, which every release's relay reads.
+    # It omits the `tracestate` if the result would be longer than `bytes_max`.
     def trace_suffix(job, bytes_max)
       context = job.trace || Tracing.context or return ""
       fitting = [context, context.partition(" ").first].find { |text| text.bytesize * 8 <= bytes_max }
