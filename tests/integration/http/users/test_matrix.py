@@ -215,7 +215,7 @@ class MatrixTest(ApiTest):
         worker = "Bearer " + self.people.make("narrow", "claim:a")
         problem = self.people.send("POST", "/v1/jobs/claim", {"queues": ["a", "ab=2", "b"]}, Authorization=worker).json
         self.assertEqual((problem["status"], problem["queue"]), (403, "ab"))
-        self.assertIn("may not claim from queue 'ab'", problem["detail"])  # Released packages search for these words.
+        self.assertIn("may not claim from queue 'ab'", problem["detail"])
 
     def test_a_worker_with_a_queue_prefix_reads_its_own_control_request(self) -> None:
         worker = "Bearer " + self.people.make("steered", "claim:a")
