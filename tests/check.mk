@@ -126,7 +126,7 @@ ifneq ($(wildcard .git),)
   RELEASED      := $(BUILD)/releases/built
   RELEASED_ROWS := rows/released
   UPGRADE       := $(call scripts,upgrade)
-  SCRIPTS       += $(UPGRADE) $(call scripts,released_rows@quick released_rails spool_releases)
+  SCRIPTS       += $(UPGRADE) $(call scripts,held_cluster released_rows@quick released_rails spool_releases)
 else
   RELEASED_ROWS := releases
   WIDE_SCRIPTS  := $(filter-out $(call scripts,client_packages dist),$(WIDE_SCRIPTS))

@@ -109,10 +109,10 @@ static enum kth_status number_set(const struct config_key *key, const char *text
     if (!good) return reject(err, key);
     if (number > 0 && number < key->min && key->offset == offsetof(struct config, hold_level)) {
         return error_set(err, KTH_ERR_INVALID,
-                         "this release needs level %" PRIu64 ": reinstall the old release to keep "
-                         "level %" PRIu64 ". To raise the level, remove the hold and follow the "
-                         "upgrade runbook",
-                         key->min, number);
+                         "this release needs level %" PRIu64 ": remove the hold if the cluster has "
+                         "that level. Otherwise, reinstall the old release, and follow the upgrade "
+                         "runbook",
+                         key->min);
     }
     if (number < key->min || number > key->max) return reject(err, key);
     memcpy(field, &number, sizeof(number));

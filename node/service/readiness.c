@@ -83,6 +83,16 @@ const char *readiness_name(enum readiness state)
     return states[state].name;
 }
 
+/* Returns the id of a member whose absence blocks this leader's raise to the floor, or 0. */
+static uint64_t missing_member(const struct replica_status *status)
+{
+    if (!status->is_floor_blocked || status->level < LEVEL_HELD_MIN) return 0;
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        if (status->members[i].level.known == 0) return status->members[i].id;
+    }
+    return 0;
+}
+
 void readiness_explain(enum readiness state, const struct replica_status *status,
                        char text_out[READINESS_TEXT_SIZE])
 {
@@ -93,6 +103,12 @@ void readiness_explain(enum readiness state, const struct replica_status *status
                        "the node is copying the leader's data, and has %" PRIu64 " of %" PRIu64
                        " MiB. No command is needed",
                        status->copied_bytes / mib, (status->copy_total_bytes - 1) / mib + 1);
+    } else if (state == READINESS_OLD_LEVEL && missing_member(status) != 0) {
+        (void)snprintf(text_out, READINESS_TEXT_SIZE,
+                       "the cluster is at feature level %u, but this release needs level %u: node "
+                       "%" PRIu64 " is down, and may hold the level. Start that node without a "
+                       "hold, or reinstall the old release on all nodes and remove that node",
+                       status->level, LEVEL_SERVED_MIN, missing_member(status));
     } else if (state == READINESS_OLD_LEVEL) {
         (void)snprintf(text_out, READINESS_TEXT_SIZE,
                        "the cluster is at feature level %u, but this release needs level %u: %s",

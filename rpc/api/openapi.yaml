@@ -2438,7 +2438,7 @@ paths:
                  wall_ms: 1797740008014, state_bytes: 4711, level: 11, level_known: 11,
                  nodes: [{id: 1, role: voter, leader: true, self: true, connected: true, state: leader, term: 1, last_index: 17,
                           applied_index: 17, lag_ms: 0, peer_address: '127.0.0.1:7700', client_address: '127.0.0.1:7600',
-                          vitals: {age_ms: 1200, version: 0.11.0, start_at_ms: 1797740000000, applied_index: 17,
+                          vitals: {age_ms: 1200, version: 0.12.0, start_at_ms: 1797740000000, applied_index: 17,
                                    disk_free_bytes: 50000000000, disk_bytes: 100000000000, memory_bytes: 90000000, state_bytes: 4711,
                                    cpu_percent: 3, log_write_p99_us: 2000}}],
                  groups: [{leader: 1}]}

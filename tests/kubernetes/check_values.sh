@@ -57,7 +57,7 @@ expect_text held.yaml 'KATHIKON_HOLD_LEVEL, value: "10"'
 helm template held "$chart" --set settings.hold_level=9 >/dev/null 2>&1 && fail 'the chart accepts a hold below the floor'
 helm template held "$chart" --set settings.hold_level=null >released.yaml || fail 'cannot render a released hold'
 ! contains released.yaml KATHIKON_HOLD_LEVEL || fail 'null does not release the hold'
-passed 'a hold reaches the nodes as a variable, which an older image ignores'
+passed 'a hold reaches the nodes as a variable'
 
 mesh_settings() { # HELM_OPTION...: prints the distinct injection settings of the nodes' and the jobs' pods.
   helm template mesh "$chart" --set backup.remote=store:backups "$@" | kubectl create --dry-run=client --output json -f - |

@@ -13,7 +13,6 @@
 #define SILENT_TIMEOUTS  10u /* A member counts as down after this many silent election timeouts. */
 #define RETRY_MS         5000u
 #define COMMAND_SIZE_MAX 64u
-#define LEVEL_HELD_MIN   9u /* No release can hold an older level. */
 
 static uint32_t lower(uint32_t a, uint32_t b)
 {

@@ -61,8 +61,8 @@ expect_runbook false
 # ---- The hold is on the upgraded node ----
 rejects_hold() {
   unless_hung "$@" >"$scratch/out" 2>&1 && fail "the node starts: $*"
-  expect_text "$scratch/out" "this release needs level $floor: reinstall the old release to keep level $held."
-  expect_text "$scratch/out" 'remove the hold and follow the upgrade runbook'
+  expect_text "$scratch/out" "this release needs level $floor: remove the hold if the cluster has that level."
+  expect_text "$scratch/out" 'reinstall the old release, and follow the upgrade runbook'
 }
 stop_node c/3
 cp -a "$scratch/c/3" "$scratch/untouched"
@@ -96,6 +96,10 @@ for node in 1 2; do
   expect_health "$node" old_level
   [ "$(level_at "$node")" = "$held" ] || fail "node $node has raised the level without the member that holds it"
 done
+names_missing_member() {
+  for node in 1 2; do curl -s "127.0.0.1:$((${node_address[c/$node]##*:} + 80))/readyz"; done | matches 'node 3 is down'
+}
+within 30 names_missing_member || fail 'no node names the missing member'
 for node in 1 2; do stop_node "c/$node"; done
 cp -a "$scratch/c" "$scratch/stopped"
 for node in 1 2 3; do kathikond=$old start_node "c/$node"; done

@@ -222,7 +222,7 @@ TEST(an_index_that_was_applied_is_a_bug_of_the_caller)
 {
     struct fixture *fx = *state;
     assert_int_equal(fx_apply(fx), KTH_OK);
-    expect_assert_failure(fsm_apply(fx->fsm, fx->index, buffer_slice(&fx->entry), NULL));
+    expect_assert_failure((void)fsm_apply(fx->fsm, fx->index, buffer_slice(&fx->entry), NULL));
 }
 
 TEST(the_digest_changes_with_each_field_that_can_change)

@@ -279,7 +279,7 @@ static const struct {
     {"listen_http", "", "", false},
     {"hold_level", "", "", false},
     {"hold_level", "'10'", "10", false},
-    {"hold_level", "9", "reinstall the old release to keep level 9", false},
+    {"hold_level", "9", "remove the hold if the cluster has that level", false},
     {"hold_level", "90", "it must be 10 to", false},
     {"node_id", "", "it must be 1 to", false},
     {"data", "/d\r", "/d", false},

@@ -180,6 +180,27 @@ TEST(a_level_that_can_be_held_rises_to_the_floor_only_with_every_member)
     assert_int_equal(level(), LEVEL_SERVED_MIN);
 }
 
+TEST(upgraded_voters_do_not_raise_the_level_beyond_a_standby)
+{
+    struct ask ask;
+    begin_at(TOO_OLD);
+    uint64_t standby = follower();
+    ask_change(&ask, cluster, ask_leader(cluster), CLUSTER_STANDBY, standby, "");
+    (void)ask_wait(&ask, 5000);
+    cluster_run(cluster, SETTLE_MS);
+    assert_true(ask_all_equal(cluster, 5000));
+    stop_all();
+    cluster_release(cluster, standby, TOO_OLD);
+    for (uint64_t id = 1; id <= CLUSTER_THREE; id++) {
+        cluster_start(cluster, id);
+    }
+    cluster_run(cluster, 2 * DELAY_MS);
+    uint64_t voter = other_than(standby);
+    assert_true(status_of(status_of(voter)->leader_id)->is_floor_blocked);
+    assert_int_equal(status_of(voter)->level, TOO_OLD);
+    assert_true(cluster_is_up(cluster, standby));
+}
+
 TEST(a_minority_below_the_floor_exits_with_the_cause)
 {
     begin_at(1);

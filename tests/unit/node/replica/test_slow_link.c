@@ -217,7 +217,7 @@ static bool count_bytes(void *context, uint64_t from, uint64_t to, const uint8_t
 TEST(a_backlog_that_exceeds_the_send_queue_crosses_the_link_once)
 {
     const size_t job_bytes = 200000;
-    const uint32_t backlog = 2 * SEND_QUEUE_BYTES / job_bytes;
+    const uint32_t backlog = (uint32_t)(2 * SEND_QUEUE_BYTES / job_bytes);
     const uint32_t jobs = backlog + 40;
     begin_with(3, 1, 8u * 1024 * 1024);
     struct traffic traffic = {.to = other_than(leader)};

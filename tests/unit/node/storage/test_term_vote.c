@@ -163,7 +163,7 @@ TEST(an_old_copy_that_was_put_back_is_refused)
 TEST(a_term_never_goes_back)
 {
     struct term_vote term_vote = written(*state, 7, 2);
-    expect_assert_failure(term_vote_write(&term_vote, 6, 2, &err));
+    expect_assert_failure((void)term_vote_write(&term_vote, 6, 2, &err));
 }
 
 TEST(an_identity_is_read_back_and_survives_a_crash_at_any_call)
