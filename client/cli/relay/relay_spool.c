@@ -11,7 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/lib/core/spool.h"
+#include "client/lib/spool/spool.h"
+#include "client/lib/spool/spool_order.h"
 #include "rpc/client/os.h"
 #include "rpc/net/file_owner.h"
 
@@ -116,13 +117,6 @@ static enum kth_status spool_source_open(void *context, char fields_out[RELAY_FI
 
 /* ---- File names ---- */
 
-static bool is_job_file(const char *name)
-{
-    size_t size = strlen(name);
-    size_t end = strlen(SPOOL_END);
-    return size > end && strcmp(name + size - end, SPOOL_END) == 0;
-}
-
 static int name_order(const void *a, const void *b)
 {
     return strcmp(a, b);
@@ -183,7 +177,7 @@ static enum kth_status directory_scan(struct relay_spool *spool, const char *nam
     }
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): the CLI is single-threaded */
     while ((entry = readdir(stream)) != NULL) {
-        if (!is_job_file(entry->d_name)) continue;
+        if (!spool_name_is_jobs(entry->d_name)) continue;
         if (entry->d_name[0] == '.') {
             if (visit != NULL) remove_abandoned(spool->dir_fd, entry->d_name);
             continue;
@@ -462,6 +456,42 @@ static enum kth_status file_settle(const struct relay_spool *spool,
     return status;
 }
 
+/* Returns true and fills @markers_out if @row is an ordered job. */
+static bool row_markers(const struct relay_row *row, struct spool_markers *markers_out)
+{
+    static const char key[] = "group_ordered";
+    struct job_line line;
+    struct pending_job job;
+    struct error err;
+    if (memmem(row->line.data, row->line.size, key, strlen(key)) == NULL) return false;
+    if (relay_row_job(row, &line, &job, &err) != KTH_OK) return false;
+    bool is_ordered = spool_markers_of(&job, markers_out);
+    job_line_close(&line);
+    return is_ordered;
+}
+
+/* Removes a settled file's markers for the queues in which it has no ordered job left. */
+static void file_unmark(const struct relay_spool *spool, const struct relay_spool_file *file,
+                        const struct relay_outcome *outcomes)
+{
+    static struct spool_markers seen[RELAY_ROWS_MAX]; /* Too large for the stack. */
+    size_t count = 0;
+    /* The first pass collects the queues whose markers must stay. */
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = file->begin; i < file->end; i++) {
+            if ((outcomes[i].fate == RELAY_RETRY) != (pass == 0)) continue;
+            if (!row_markers(&spool->rows[i], &seen[count])) continue;
+            size_t first = 0;
+            while (strcmp(seen[first].name, seen[count].name) != 0) {
+                first++;
+            }
+            if (first < count) continue;
+            if (pass == 1) spool_unmark(spool->dir_fd, &seen[count], file->name);
+            count++;
+        }
+    }
+}
+
 static enum kth_status spool_source_settle(void *context, const struct relay_outcome *outcomes,
                                            struct error *err)
 {
@@ -470,6 +500,7 @@ static enum kth_status spool_source_settle(void *context, const struct relay_out
     for (size_t i = 0; i < spool->file_count; i++) {
         struct error other;
         enum kth_status one = file_settle(spool, &spool->files[i], outcomes, &other);
+        if (one == KTH_OK) file_unmark(spool, &spool->files[i], outcomes);
         if (one == KTH_OK || status != KTH_OK) continue;
         status = one;
         *err = other;

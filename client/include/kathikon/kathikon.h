@@ -119,7 +119,9 @@ KTH_API KTH_MUST enum kth_status kth_client_set_token_file(struct kth_client *cl
 /* Enables spooling, so that kth_enqueue() and kth_enqueue_many() keep working while the cluster is
  * unreachable or full. During such an outage, both functions write each job durably to a file in
  * the directory @folder and set the job's status to KTH_ERR_SPOOLED. `kathikon relay --spool`
- * creates the directory and later enqueues each spooled job once.
+ * creates the directory and later enqueues each spooled job once. Until then, a job that depends on
+ * a spooled job, or is ordered after one in its queue, is spooled too. If that write fails, the
+ * job's status is KTH_ERR_UNAVAILABLE.
  *
  * Call this function before other threads use the handle. Jobs that belong to a batch are never
  * spooled. A spooled job's schedule_in_ms counts from the start of the enqueue call. If a file was

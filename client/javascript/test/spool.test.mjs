@@ -18,7 +18,8 @@ function begin(t) {
     asked: [],
     answer: new Unavailable("nobody there"),
     lines: () =>
-      fs.readdirSync(folder).sort().flatMap((name) => fs.readFileSync(join(folder, name), "utf8").trim().split("\n").map((line) => JSON.parse(line))),
+      fs.readdirSync(folder).filter((name) => name.endsWith(".jobs")).sort()
+        .flatMap((name) => fs.readFileSync(join(folder, name), "utf8").trim().split("\n").map((line) => JSON.parse(line))),
   };
   client.transport.call = async (method, path, body, {timeoutMs} = {}) => {
     found.asked.push({body, timeoutMs});

@@ -5,6 +5,7 @@
 #include "client/lib/calls/enqueue.h"
 #include "client/lib/core/bulk_call.h"
 #include "client/lib/core/client.h"
+#include "client/lib/spool/spool_fallback.h"
 #include "rpc/client/values/payload.h"
 #include "rpc/client/values/safe_text.h"
 

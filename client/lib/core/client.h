@@ -12,7 +12,6 @@
 #include "client/lib/core/claimed_set.h"
 #include "client/lib/core/credential.h"
 #include "client/lib/core/shared_engine.h"
-#include "client/lib/core/spool_fallback.h"
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/client/values/cursor.h"
@@ -77,6 +76,13 @@ struct refill {
     size_t key_count;
     size_t capacity;
     uint64_t keys[]; /* An open-addressing set of the hashes of their unique keys. 0 is empty. */
+};
+
+/* See kth_client_set_spool(). */
+struct spool_fallback {
+    bool is_set;
+    int folder;
+    _Atomic uint64_t try_ms; /* When to try the cluster again. 0: the cluster is reachable. */
 };
 
 struct kth_client {

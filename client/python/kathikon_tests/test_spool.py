@@ -44,7 +44,7 @@ class SpoolTest(unittest.TestCase):
         self.addCleanup(patched.stop)
 
     def lines(self):
-        return [json.loads(line) for file in sorted(Path(self.folder).iterdir()) for line in file.read_text().splitlines()]
+        return [json.loads(line) for file in sorted(Path(self.folder).glob("*.jobs")) for line in file.read_text().splitlines()]
 
     def test_a_job_is_spooled_even_if_the_tracer_fails(self):
         self.patch("kathikon._handler.trace.here", mock.Mock(side_effect=RuntimeError))
@@ -94,6 +94,27 @@ class SpoolTest(unittest.TestCase):
         self.answer = {"new": 999, "exists": 0, "errors": [{"line": 1000, "status": 507, "detail": "full"}]}
         made = self.client.enqueue_many(NewJob("w", {"n": n}, Options(group="g", group_ordered=True)) for n in range(2000))
         self.assertEqual((made.new, [line["args"]["n"] for line in self.lines()]), (999, list(range(999, 2000))))
+
+    def enqueue_ordered(self, queue=None):
+        self.answer = {"id": "1", "state": "available", "outcome": "new"}
+        return self.client.enqueue(NewJob("w", {}, Options(queue=queue, group="g", group_ordered=True))).outcome
+
+    def test_stale_markers_divert_jobs_only_until_they_are_removed(self):
+        self.patch("kathikon._producer.spool_order.SCAN_FILES", 3)
+        kathikon.Spool(self.folder).enqueue(NewJob("w", {}, Options(group="g", group_ordered=True)))
+        self.assertEqual([self.enqueue_ordered(queue) for queue in ("default", "", None, "other")], ["spooled"] * 3 + ["new"])
+        for outcome in "spooled", "new":  # a relay of 0.11.0 leaves the markers
+            for file in Path(self.folder).glob("*.jobs"):
+                file.unlink()
+            self.assertEqual(self.enqueue_ordered(), outcome)
+        self.assertEqual(os.listdir(self.folder), [])
+
+    def test_a_job_that_cannot_follow_a_spooled_job_is_not_sent(self):
+        kathikon.Spool(self.folder).enqueue(NewJob("w", {}, Options(group="g", group_ordered=True)))
+        self.patch("kathikon._producer.spool.os.statvfs", lambda folder: SimpleNamespace(f_blocks=100, f_bavail=9, f_files=0, f_favail=0))
+        with self.assertLogs("kathikon"), self.assertRaisesRegex(errors.Unavailable, "must follow"):
+            self.enqueue_ordered()
+        self.assertEqual(self.asked, [])
 
     def test_what_is_refused_or_of_a_batch_or_finds_no_room_is_not_written(self):
         with self.assertRaises(errors.Unavailable):

@@ -10,7 +10,7 @@ class SpoolTest < Minitest::Test
   def run = Dir.mktmpdir { |directory| (@directory = directory) && Replace.during(Kathikon, :logger, Logger.new(nil)) { super() } }
 
   def client = @client ||= Kathikon::Client.new(environment: { "KATHIKON_SPOOL" => @directory })
-  def files = Dir.children(@directory).sort
+  def files = Dir.children(@directory).grep_v(/\.ordered\z/).sort
   def lines = files.flat_map { |name| File.readlines("#{@directory}/#{name}") }.map { |line| JSON.parse(line) }
   def failing(error = Kathikon::Unavailable, &block) = Replace.during(client.transport, :call, ->(*) { raise error }, &block)
   def now_ms = Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond)

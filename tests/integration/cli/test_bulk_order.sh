@@ -72,18 +72,27 @@ expect_text said '1001: an earlier job of the same ordered group'
 expect_text said '1000 new, 0 already existed, 2 rejected'
 passed 'a full queue rejects the rest of an ordered group, but no other job'
 
-# The first job finds its queue full and is spooled. The last job is sent later, and its queue has room.
+# The first job finds its queue full and is spooled. The other queue has room.
 kathikon queues set cli --waiting-max 999 >/dev/null || fail 'queues set'
 mkdir spool
 { ordered_jobs cli 1 && ordered_jobs other 500; } >spooled.jsonl
 kathikon enqueue --jsonl spooled.jsonl --spool spool >/dev/null 2>said
-expect_text said '2 more jobs were saved'
-passed 'ordered jobs follow a spooled job of the same command'
+expect_text said '500 new'
+expect_text said '1 more jobs were saved'
+passed 'ordered jobs do not follow the spooled job of another queue'
 
 { echo '{"worker": "w", "queue": "cli"}' && ordered_jobs other 500; } >spooled.jsonl
 kathikon enqueue --jsonl spooled.jsonl --spool spool >/dev/null 2>said
 expect_text said '500 new'
 passed 'ordered jobs do not follow an unordered job into the spool'
+
+kathikon queues set cli --waiting-max 2000 >/dev/null || fail 'queues set'
+{ ordered_jobs cli 2 && ordered_jobs other 1; } | kathikon enqueue --jsonl - --spool spool >/dev/null 2>said
+expect_text said '2 more jobs were saved'
+kathikon relay --spool spool --exit-when-idle 100ms 2>said || fail "relay: $(cat said)"
+[ -z "$(ls -A spool)" ] || fail "the relay has left files: $(ls -A spool)"
+kathikon queues set cli --waiting-max 999 >/dev/null || fail 'queues set'
+passed 'ordered jobs follow the spooled job of an earlier command'
 
 pausing_producer() {
   ordered_jobs cli 1

@@ -53,6 +53,12 @@ mv copy/* spool
 relay "$kathikon" 'new=0 known=1 duplicate=0 refused=0'
 passed "today's relay can repeat a delivery of $version"
 
+spool '{"group": "g", "group_ordered": true}' >/dev/null
+relay "$release/bin/kathikon" 'new=1 known=0 duplicate=0 refused=0'
+echo '{"worker": "w", "group": "g", "group_ordered": true}' | "$kathikon" enqueue --jsonl - --spool spool >out 2>&1 || fail "$(cat out)"
+[ -z "$(ls -A spool)" ] || fail "a stale marker stays or diverts a job: $(ls -A spool)"
+passed "the relay of $version delivers an ordered job, whose marker then diverts no job"
+
 dependency=$(printf %032x 1)
 id=$(spool "{\"after\": [\"$dependency\"]}")
 relay "$release/bin/kathikon" refused=1

@@ -183,7 +183,7 @@ class ProducerRun:
         expect(parents not in self.requests, "the child used its parent's connection")
         await self.step_enqueue(want)
         expect(self.requests[0] == parents or time.monotonic() > fresh_until, "the parent lost its connection")
-        serials = [path.name.partition("-")[2] for path in self.spool.iterdir()]
+        serials = [path.name.partition("-")[2] for path in self.spool.glob("*.jobs")]
         expect(len(set(serials)) == len(serials), "the child could have overwritten a spool file of its parent")
 
     async def enqueue_each(self, jobs, want):
@@ -222,6 +222,46 @@ class ProducerRun:
         for group in range(GROUPS):
             order = [n for n in ran if n % GROUPS == group]
             expect(order == list(range(group, count, GROUPS)), f"a group ran in the order {order}")
+
+    async def named_job(self, name):
+        """Returns the job of the steps `submit`. The first word of its name selects its options."""
+        kind, _, rest = name.partition(" ")
+        ordered = {"queue": self.queue, "group": "g", "group_ordered": True}
+        if kind == "member":
+            batch = await self.clusters["ours"].call("POST", "/v1/batches", {})
+            options = {**ordered, "group": "members", "batch": batch["id"]}
+        elif kind == "after":
+            options = {"queue": f"{self.queue}/after", "after": [self.id_of(rest).upper()]}
+        else:
+            options = {"plain": {"queue": f"{self.queue}/other"}, "elsewhere": {**ordered, "queue": f"{self.queue}/other"},
+                       "unordered": {"queue": self.queue}, "second": {**ordered, "queue": f" {self.queue} "}}.get(kind, ordered)
+        return spool_jobs.job(f"{self.queue} {name}", args={"name": name}, **options)
+
+    def id_of(self, name):
+        return spool_jobs.id_of(f"{self.queue} {name}")
+
+    async def step_restart(self):
+        self.producer.stdin.close()
+        self.producer = await self.spawn(self.command, **self.variables)
+
+    async def step_submit(self, want, *names):
+        await self.enqueue_each([await self.named_job(name) for name in names], want)
+
+    async def step_submit_bulk(self, spooled, direct):
+        before = len(self.spooled())
+        self.send("bulk", *[await self.named_job(name) for name in direct[:1] + spooled + direct[1:]])
+        await self.outcome("(?!invalid|unknown).+")
+        written = [line["args"]["name"] for line in self.spooled()[before:]]
+        expect(written == spooled, f"the spool got {written} instead of {spooled}")
+        for name in direct:
+            expect("state" in await self.clusters["ours"].call("GET", f"/v1/jobs/{self.id_of(name)}"), f"the job {name!r} was not stored")
+
+    async def step_ran(self, *names):
+        node, ran = self.clusters["ours"], []
+        while jobs := (await node.call("POST", "/v1/jobs/claim", {"queues": [self.queue], "count": GROUPS, "lease_ms": 3_600_000}))["jobs"]:
+            ran += [job["args"]["name"] for job in jobs if job["args"]["name"] in names]
+            await node.call("POST", "/v1/jobs/complete", {"jobs": [{"id": job["id"], "token": job["token"]} for job in jobs]})
+        expect(ran == list(names), f"the jobs ran in the order {ran}")
 
     async def step_traced_jobs(self, want):
         for trace in spool_jobs.TRACES:

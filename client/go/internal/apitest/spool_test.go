@@ -20,6 +20,9 @@ import (
 // spooled returns the names and contents of a spool's files, in the relay's order.
 func spooled(directory string) (names, contents []string) {
 	for _, file := range must(os.ReadDir(directory)) {
+		if file.IsDir() {
+			continue
+		}
 		names = append(names, file.Name())
 		contents = append(contents, string(must(os.ReadFile(filepath.Join(directory, file.Name())))))
 	}

@@ -8,7 +8,7 @@
 #include "client/cli/relay/relay_db.h"
 #include "client/lib/calls/enqueue.h"
 #include "client/lib/core/bulk_call.h"
-#include "client/lib/core/spool.h"
+#include "client/lib/spool/spool.h"
 #include "raft_fsm/base/limits.h"
 #include "tests/support/golden.h"
 #include "tests/support/test.h"

@@ -6,7 +6,8 @@
 #include <unistd.h>
 
 #include "client/cli/relay/relay_spool.h"
-#include "client/lib/core/spool.h"
+#include "client/lib/spool/spool.h"
+#include "client/lib/spool/spool_order.h"
 #include "tests/support/test.h"
 
 struct dirent *real_readdir(DIR *stream) __asm__("__real_readdir");
@@ -75,5 +76,41 @@ TEST(a_file_that_a_scan_misses_is_not_overtaken_and_delays_no_other_file)
         assert_null(missed_name);
     }
     relay_spool_release(&spool);
+    assert_int_equal(rmdir(path), 0);
+}
+
+#define ORDERED(digit, queue)                                                                  \
+    "{\"id\":\"0000000000000000000000000000000" digit "\",\"worker\":\"w\",\"queue\":\"" queue \
+    "\",\"group\":\"g\",\"group_ordered\":true}\n"
+
+TEST(a_marker_stays_only_while_its_file_has_an_ordered_job_of_the_queue)
+{
+    static struct relay_spool spool;
+    static const struct relay_held held;
+    static const struct relay_outcome rounds[][3] = {
+        {{.fate = RELAY_NEW}, {.fate = RELAY_NEW}, {.fate = RELAY_RETRY}}, {{.fate = RELAY_NEW}}};
+    char path[] = "/tmp/kathikon-spool-XXXXXX";
+    struct error err;
+    int folder = -1;
+    assert_non_null(mkdtemp(path));
+    assert_int_equal(spool_open(path, &folder, &err), KTH_OK);
+    const struct slice text =
+        slice_text(ORDERED("1", "full") ORDERED("2", "") ORDERED("3", "full"));
+    assert_int_equal(spool_write(folder, "1.jobs", text, &err), KTH_OK);
+    assert_int_equal(spool_mark(folder, &(struct spool_markers){"full.ordered"}, "1.jobs"), 0);
+    assert_int_equal(spool_mark(folder, &(struct spool_markers){"default.ordered"}, "1.jobs"), 0);
+    assert_int_equal(relay_spool_init(&spool, path, NULL, &err), KTH_OK);
+    const struct relay_source source = relay_spool_source(&spool);
+    for (size_t i = 0; i < 2; i++) {
+        char fields[RELAY_FIELDS_MAX];
+        struct relay_round round;
+        assert_int_equal(source.open(source.context, fields, &err), KTH_OK);
+        assert_int_equal(source.take(source.context, false, &held, &round, &err), KTH_OK);
+        assert_int_equal(source.settle(source.context, rounds[i], &err), KTH_OK);
+        assert_int_equal(faccessat(folder, "default.ordered", F_OK, 0), -1);
+        assert_int_equal(faccessat(folder, "full.ordered/1.jobs", F_OK, 0), i == 0 ? 0 : -1);
+    }
+    relay_spool_release(&spool);
+    assert_int_equal(close(folder), 0);
     assert_int_equal(rmdir(path), 0);
 }

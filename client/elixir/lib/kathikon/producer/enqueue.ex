@@ -1,7 +1,7 @@
 defmodule Kathikon.Enqueue do
   @moduledoc false
   # Sends new jobs to the cluster, singly or in bulk, with the spool as a fallback.
-  alias Kathikon.{Batch, Client, Coalescer, Error, Job, JSON, Sandbox, Spool, Trace, Transport}
+  alias Kathikon.{Batch, Client, Coalescer, Error, Job, JSON, Sandbox, Spool, SpoolOrder, Trace, Transport}
 
   # Limits for one bulk request.
   @group_jobs 1000
@@ -12,7 +12,13 @@ defmodule Kathikon.Enqueue do
   def one(job, given) do
     client = Batch.client!(job, given)
     job = Batch.with_key(job)
-    result = Batch.check_refill!([job]) || Spool.request(client, [job], spool_names(client), &post(&1, job))
+    names = spool_names(client)
+
+    result =
+      if Spool.followers(client, [job], names) == [true],
+        do: Spool.divert(client, [job]),
+        else: Batch.check_refill!([job]) || Spool.request(client, [job], names, &post(&1, job))
+
     with {:ok, job} <- inserted(result, job), do: {:ok, %{job | inserted_at: DateTime.utc_now()}}
   end
 
@@ -27,10 +33,6 @@ defmodule Kathikon.Enqueue do
     |> Job.chunk_lines(@group_jobs, @group_bytes)
     |> Stream.flat_map(&requests(&1, given))
     |> reduce_ok(if(client.spool, do: Map.put(summary, :spooled, 0), else: summary), &insert_group/2)
-    |> case do
-      {:ok, summary} -> {:ok, Map.delete(summary, :has_spooled_ordered)}
-      error -> error
-    end
   end
 
   # Returns the names for a request's spool files, or nil if the client has no spool or a test has turned it off.
@@ -82,28 +84,39 @@ defmodule Kathikon.Enqueue do
         do: {group, clients[kind.(first)]}
   end
 
+  # Sends a request's jobs, and then spools those that must follow a spooled job, which may depend on the others.
   defp insert_group({group, client}, summary) do
-    {jobs, lines} = Enum.unzip(group)
-    names = spool_names(client)
-    spool = &Spool.store(client, &1, names)
-    options = [headers: Batch.lease_header(client)]
-    request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
-    # Ordered jobs must not overtake the jobs that this call has spooled.
-    must_follow = summary[:has_spooled_ordered] && ordered?(jobs)
+    {jobs, names} = {Enum.map(group, &elem(&1, 0)), spool_names(client)}
+    marked = Enum.zip(group, Spool.followers(client, jobs, names))
+    later = for {{job, _}, true} <- marked, do: job
 
-    case Batch.check_refill!(jobs) || (must_follow && spool.(jobs)) || Spool.request(client, jobs, names, request) do
-      :exists -> {:ok, add(summary, :exists, length(jobs))}
-      :spooled -> {:ok, add_spooled(summary, jobs)}
-      {:ok, response} -> handle_response(response, jobs, summary, spool)
-      {:error, error} -> {:error, %{error | job: jobs}}
+    case send_group(for({pair, false} <- marked, do: pair), client, names, summary) do
+      result when later == [] -> result
+      {:error, %{reason: reason} = error} when reason in [:unavailable, :unknown] -> {:error, %{error | job: jobs}}
+      result -> add_diverted(Spool.divert(client, later), result, length(later), jobs)
     end
   end
 
-  defp ordered?(jobs), do: Enum.any?(jobs, & &1.options[:group_ordered])
+  # A rejected job does not stop the other jobs of its request.
+  defp add_diverted(:spooled, result, count, _),
+    do: with({:ok, summary} <- result, do: {:ok, add(summary, :spooled, count)})
 
-  defp add_spooled(summary, jobs) do
-    summary = add(summary, :spooled, length(jobs))
-    if ordered?(jobs), do: Map.put(summary, :has_spooled_ordered, true), else: summary
+  defp add_diverted({:error, error}, _, _, jobs), do: {:error, %{error | job: jobs}}
+
+  defp send_group([], _, _, summary), do: {:ok, summary}
+
+  defp send_group(group, client, names, summary) do
+    {jobs, lines} = Enum.unzip(group)
+    spool = &Spool.store(client, &1, names)
+    options = [headers: Batch.lease_header(client)]
+    request = &Transport.call(&1, "POST", "/v1/jobs", {"application/x-ndjson", Enum.join(lines, "\n")}, options)
+
+    case Batch.check_refill!(jobs) || Spool.request(client, jobs, names, request) do
+      :exists -> {:ok, add(summary, :exists, length(jobs))}
+      :spooled -> {:ok, add(summary, :spooled, length(jobs))}
+      {:ok, response} -> handle_response(response, jobs, summary, spool)
+      {:error, error} -> {:error, %{error | job: jobs}}
+    end
   end
 
   defp handle_response(response, jobs, summary, spool) do
@@ -111,14 +124,21 @@ defmodule Kathikon.Enqueue do
     summary = summary |> add(:new, response["new"]) |> add(:exists, response["exists"])
     summary = Enum.reduce(response["ids"] || [], summary, &put_id(&2, job_of.(&1).id, &1["id"]))
     errors = for problem <- response["errors"], do: {job_of.(problem), Error.from_response(problem["status"], problem)}
-    {full, others} = Enum.split_with(errors, &(elem(&1, 1).reason == :full))
+    ids = Enum.reduce(errors, MapSet.new(), &add_overflow/2)
+    {full, others} = Enum.split_with(errors, &(SpoolOrder.plain(elem(&1, 0).id) in ids))
     full = Enum.map(full, &elem(&1, 0))
 
     case if(full != [], do: spool.(full)) do
       nil -> reduce_ok(errors, summary, &rejected(&1, &2, jobs))
-      :spooled -> reduce_ok(others, add_spooled(summary, full), &rejected(&1, &2, jobs))
+      :spooled -> reduce_ok(others, add(summary, :spooled, length(full)), &rejected(&1, &2, jobs))
       {:error, error} -> {:error, %{error | job: jobs}}
     end
+  end
+
+  # Collects the ids of the jobs that found no room, and of their unordered dependents.
+  defp add_overflow({job, %{reason: reason}}, ids) do
+    follows = reason == :not_found and !job.options[:group_ordered] and SpoolOrder.depends?(job, ids)
+    if reason == :full or follows, do: MapSet.put(ids, SpoolOrder.plain(job.id)), else: ids
   end
 
   # Handles the rejection of one job of a group. The summary names the holder of each duplicate, even of a member.

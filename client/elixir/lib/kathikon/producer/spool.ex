@@ -6,7 +6,7 @@ defmodule Kathikon.Spool do
   avoid waiting for a distant cluster, write every job to the spool with `insert/2`.
   """
   require Logger
-  alias Kathikon.{Client, Error, Job, JSON, Routing, Sandbox, Trace, Transport, Validation}
+  alias Kathikon.{Client, Error, Job, JSON, Routing, Sandbox, SpoolOrder, Trace, Transport, Validation}
 
   # The relay's limits for one file.
   @file_jobs 1000
@@ -116,6 +116,20 @@ defmodule Kathikon.Spool do
     end
   end
 
+  @doc false
+  # Returns for each job whether it must follow a spooled job.
+  @spec followers(Client.t(), [Job.t()], names() | nil) :: [boolean()]
+  def followers(_, jobs, nil), do: Enum.map(jobs, fn _ -> false end)
+  def followers(client, jobs, _), do: SpoolOrder.followers(client.spool, jobs)
+
+  @doc false
+  # Writes jobs that must follow a spooled job.
+  @spec divert(Client.t(), [Job.t()]) :: :spooled | {:error, Error.t()}
+  def divert(client, jobs) do
+    with {:error, %{reason: :unavailable} = error} <- write(client.spool, jobs, reserve_names()),
+         do: {:error, %{error | message: "a job must follow a spooled job: #{error.message}"}}
+  end
+
   # ---- Files ----
 
   # Like the cluster, stores the valid jobs and returns an error for the first other job.
@@ -136,11 +150,16 @@ defmodule Kathikon.Spool do
     files
     |> Stream.with_index()
     |> Enum.reduce_while(:spooled, fn {file, written}, _ ->
-      {[first | _], lines} = Enum.unzip(file)
+      {[first | _] = held, lines} = Enum.unzip(file)
 
       with :ok <- check_space(directory),
            :ok <- publish(directory, name(names, written), lines),
-           {:sync, :ok} <- {:sync, open(directory, [:read, :directory], &:file.sync/1)} do
+           {:sync, :ok} <- {:sync, SpoolOrder.mark(directory, name(names, written), held)},
+           {:sync, :ok} <- {:sync, SpoolOrder.sync(directory)} do
+        # Another process's next file must sort after this file.
+        if System.os_time(:millisecond) == elem(names, 0) and Enum.any?(held, & &1.options[:group_ordered]),
+          do: Process.sleep(1)
+
         {:cont, :spooled}
       else
         {:sync, {:error, why}} ->

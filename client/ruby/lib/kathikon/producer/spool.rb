@@ -3,6 +3,7 @@
 require_relative "../handler/trace"
 require_relative "../transport/transport"
 require_relative "job"
+require_relative "spool_order"
 require_relative "validation"
 
 module Kathikon
@@ -31,6 +32,7 @@ module Kathikon
     # Raises Invalid unless `directory` is a writable directory. `setting` is internal.
     def initialize(directory, setting = "spool")
       @directory = File.expand_path(directory)
+      @order = SpoolOrder.new(@directory)
       return if File.directory?(@directory) && File.writable?(@directory) && File.executable?(@directory)
       raise Invalid.new("#{setting}: #{directory} is not a writable directory; kathikon relay --spool creates it", field: "spool")
     rescue TypeError => e
@@ -49,6 +51,9 @@ module Kathikon
 
     # Returns false if this spool's relay may serve another cluster than the job's. Internal to the client.
     def delivers?(job) = job.client.nil? || job.client.transport.settings.own_spool&.then { |own| File.identical?(File.expand_path(own), @directory) }
+
+    # Returns for each job whether it must follow a spooled job. Internal to the client.
+    def followers(jobs) = @order.followers(jobs).zip(jobs).map { |follows, job| follows && delivers?(job) }
 
     # Writes the jobs of one request to one file, atomically. Like the cluster, it stores the valid jobs
     # and then raises Invalid for the first other job. Internal to the client.
@@ -69,7 +74,7 @@ module Kathikon
       raise Invalid.new("the jobs have #{text.bytesize} bytes; a spool file holds #{FILE_BYTES}", field: "args") if text.bytesize > FILE_BYTES
       raise Errno::ENOSPC, "the file system of #{@directory} has less than #{FREE_PERCENT}% free" if nearly_full?
       publish(name, text)
-      sync_directory(jobs)
+      make_durable(name, jobs)
     end
 
     # Returns a job's line. It matches the HTTP body, except that `meta` is encoded as a string.
@@ -106,8 +111,11 @@ module Kathikon
       end
     end
 
-    def sync_directory(jobs)
+    def make_durable(name, jobs)
+      is_ordered = @order.mark(name, jobs)
       File.open(@directory, &:fsync)
+      # Another process's next file must sort after this file.
+      sleep(0.001) if is_ordered && Process.clock_gettime(Process::CLOCK_REALTIME, :millisecond) == name.to_i
     rescue SystemCallError => e
       raise OutcomeUnknown.new("job #{jobs.first.id} is in the spool, but may not survive a power failure: #{e.message}", job: jobs.first)
     end

@@ -1,4 +1,4 @@
-#include "client/lib/core/spool.h"
+#include "client/lib/spool/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -10,9 +10,11 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "client/lib/core/bulk_call.h"
+#include "client/lib/spool/spool_order.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
 #include "rpc/client/os.h"
@@ -74,8 +76,8 @@ static int file_fill(int fd, struct slice text)
 }
 
 /* Only the relay sets @for_owner, because an application's seccomp filter may forbid fchown(). */
-static enum kth_status write_file(int folder, const char *name, struct slice text, bool for_owner,
-                                  struct error *err)
+static enum kth_status file_publish(int folder, const char *name, struct slice text, bool for_owner,
+                                    struct error *err)
 {
     char hidden[NAME_MAX + 2];
     (void)snprintf(hidden, sizeof hidden, ".%s", name);
@@ -90,15 +92,23 @@ static enum kth_status write_file(int folder, const char *name, struct slice tex
         (void)unlinkat(folder, hidden, 0);
         return error_sys(err, error, "cannot write to the spool");
     }
-    if (fsync(folder) == 0) return KTH_OK;
-    (void)error_sys(err, errno, "wrote a spool file, but cannot flush the spool directory to disk");
+    return KTH_OK;
+}
+
+/* Flushes the directory after a file was published. @error is 0, or the errno of an earlier step. */
+static enum kth_status folder_flush(int folder, int error, struct error *err)
+{
+    if (fsync(folder) != 0) error = errno;
+    if (error == 0) return KTH_OK;
+    (void)error_sys(err, error, "wrote a spool file, but cannot flush the spool directory to disk");
     err->status = KTH_ERR_UNKNOWN;
     return KTH_ERR_UNKNOWN;
 }
 
 enum kth_status spool_write(int folder, const char *name, struct slice text, struct error *err)
 {
-    return write_file(folder, name, text, true, err);
+    enum kth_status status = file_publish(folder, name, text, true, err);
+    return status == KTH_OK ? folder_flush(folder, 0, err) : status;
 }
 
 /* ---- The line of a job ---- */
@@ -177,7 +187,12 @@ static bool needs_spooling(const struct pending_job *job)
 {
     return job->status == KTH_ERR_UNKNOWN || job->status == KTH_ERR_NOSPACE ||
            job->status == KTH_ERR_MEMORY || job->status == KTH_ERR_LIMIT ||
-           job->status == KTH_ERR_QUEUES;
+           job->status == KTH_ERR_QUEUES || job->status == SPOOL_FOLLOWER;
+}
+
+static bool is_written(const struct pending_job *job)
+{
+    return needs_spooling(job) && is_for_spool(job);
 }
 
 /* Fails the jobs that would be spooled although the cluster would reject them. */
@@ -210,9 +225,29 @@ static void jobs_mark(struct pending_job *jobs, size_t count, enum kth_status st
                       const char *why)
 {
     for (size_t i = 0; i < count; i++) {
-        if (!needs_spooling(&jobs[i]) || !is_for_spool(&jobs[i])) continue;
-        pending_job_fail(&jobs[i], status, why);
+        if (is_written(&jobs[i])) pending_job_fail(&jobs[i], status, why);
     }
+}
+
+/* Creates the markers for the published file @name, which holds the @jobs that lines_gather() wrote,
+ * and makes both durable. */
+static enum kth_status file_finish(int folder, const char *name, const struct pending_job *jobs,
+                                   size_t count, struct error *err)
+{
+    struct spool_markers markers;
+    struct spool_markers last = {};
+    int error = 0;
+    for (size_t i = 0; error == 0 && i < count; i++) {
+        if (!spool_markers_of(&jobs[i], &markers) || !is_written(&jobs[i])) continue;
+        if (strcmp(markers.name, last.name) != 0) error = spool_mark(folder, &markers, name);
+        last = markers;
+    }
+    enum kth_status status = folder_flush(folder, error, err);
+    if (last.name[0] != '\0' && os_wall_ms() == spool_name_ms(name)) {
+        /* Another process's next file must sort after this file. */
+        (void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+    }
+    return status;
 }
 
 enum kth_status spool_jobs(int folder, const struct bulk_call *bulk, uint64_t called_ms,
@@ -223,6 +258,7 @@ enum kth_status spool_jobs(int folder, const struct bulk_call *bulk, uint64_t ca
     struct buffer lines;
     enum kth_status status = KTH_OK;
     jobs_validate(jobs, bulk->count);
+    spool_dependents_find(jobs, bulk->count, is_written);
     buffer_init(&lines, 2 * SPOOL_BYTES_MAX);
     for (size_t from = 0, next = 0; status == KTH_OK && from < bulk->count; from = next) {
         next = lines_gather(bulk, from, &lines);
@@ -237,7 +273,8 @@ enum kth_status spool_jobs(int folder, const struct bulk_call *bulk, uint64_t ca
             break;
         }
         spool_name(called_ms, name);
-        status = write_file(folder, name, buffer_slice(&lines), false, err);
+        status = file_publish(folder, name, buffer_slice(&lines), false, err);
+        if (status == KTH_OK) status = file_finish(folder, name, &jobs[from], next - from, err);
         if (status == KTH_OK) {
             jobs_mark(&jobs[from], next - from, KTH_ERR_SPOOLED, kth_status_text(KTH_ERR_SPOOLED));
         } else if (status == KTH_ERR_UNKNOWN) {

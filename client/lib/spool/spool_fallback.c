@@ -1,12 +1,12 @@
-#include "client/lib/core/spool_fallback.h"
+#include "client/lib/spool/spool_fallback.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "client/lib/core/bulk_call.h"
-#include "client/lib/core/spool.h"
-#include "raft_fsm/command/job_rules.h"
+#include "client/lib/spool/spool.h"
+#include "client/lib/spool/spool_order.h"
 #include "rpc/client/os.h"
 
 /* While the cluster is unreachable, one enqueue per TRY_MS tries the cluster again, with TRY_MS as
@@ -47,24 +47,15 @@ static bool is_full(enum kth_status status)
     return status == KTH_ERR_MEMORY || status == KTH_ERR_NOSPACE;
 }
 
-/* Returns true if a job of @bulk could overtake a spooled job of its ordered group. */
-static bool must_follow(const struct spool_fallback *spool_fallback, const struct bulk_call *bulk)
-{
-    const struct pending_job *jobs = bulk->items;
-    for (size_t i = 0; spool_fallback->has_spooled && i < bulk->count; i++) {
-        if (job_options_are_ordered(jobs[i].spec.options)) return true;
-    }
-    return false;
-}
-
 static enum kth_status spool(struct kth_client *client, struct bulk_call *bulk, uint64_t called_ms,
                              struct error *err)
 {
-    const struct pending_job *jobs = bulk->items;
+    struct pending_job *jobs = bulk->items;
     enum kth_status status = spool_jobs(client->spool_fallback.folder, bulk, called_ms, err);
-    for (size_t i = 0; client->bulk_sequence != NULL && i < bulk->count; i++) {
-        client->spool_fallback.has_spooled |=
-            jobs[i].status == KTH_ERR_SPOOLED && job_options_are_ordered(jobs[i].spec.options);
+    for (size_t i = 0; status != KTH_OK && i < bulk->count; i++) {
+        if (jobs[i].status != SPOOL_FOLLOWER) continue;
+        (void)snprintf(jobs[i].error, sizeof jobs[i].error,
+                       "the job must follow a spooled job: %.90s", err->text);
     }
     return status;
 }
@@ -77,7 +68,9 @@ enum kth_status spool_fallback_enqueue(struct kth_client *client, struct bulk_ca
     uint64_t try_ms = atomic_load(&spool_fallback->try_ms);
     uint64_t called_ms = spool_call_ms();
     enum kth_status spooled = KTH_OK;
-    if (now_ms < try_ms || must_follow(spool_fallback, bulk)) {
+    /* The followers are spooled after the other jobs are sent, because they may depend on those. */
+    bool has_followers = spool_followers_find(spool_fallback->folder, bulk->items, bulk->count);
+    if (now_ms < try_ms || (has_followers && !has_status(bulk, KTH_ERR_UNKNOWN))) {
         spooled = spool(client, bulk, called_ms, &err);
         if (spooled == KTH_ERR_UNKNOWN) return client_fail(client, spooled, "%s", err.text);
         if (!has_status(bulk, KTH_ERR_UNKNOWN)) return KTH_OK;
