@@ -16,10 +16,12 @@ start_other_service() {
 
 # expect_rejection PATTERN COMMAND...: the command must fail with an error that matches PATTERN. A client retries a failed handshake, and
 # reports the error only at its timeout. That timeout can pass before the first handshake has ended, so it doubles until the test hangs.
+# A server that must be rejected writes its input to $scratch/received, where a wrongly accepted connection shows after the first call.
 expect_rejection() {
   local seconds
   for ((seconds = factor; seconds <= 64 * factor; seconds *= 2)); do
     KATHIKON_TIMEOUT=${seconds}s "${@:2}" </dev/null >"$scratch/said" 2>&1 && fail "the call succeeded: $(cat "$scratch/said")"
+    [ ! -s "$scratch/received" ] || fail "the client accepted the server, and sent: $(head -c 300 "$scratch/received" | cat -v)"
     grep -qi "$1" "$scratch/said" && return 0
   done
   fail "the error does not match '$1': $(cat "$scratch/said")"
@@ -42,10 +44,10 @@ check_server_names() {
       wait $! 2>/dev/null
     else
       expect_rejection "is for .*wiki.example.org.*, but must name $host or node-N.kathikon" "${@:2}"
-      grep -aqF "$KATHIKON_TOKEN" "$scratch/received" && fail "$names got the access token for $host"
     fi
     kill "$other_service"
     wait "$other_service" 2>/dev/null
+    rm "$scratch/received"
   done <<'END'
 127.0.0.1 DNS:wiki.example.org,DNS:node-1.kathikon.example.org,IP:127.0.0.2 rejected
 localhost DNS:wiki.example.org,DNS:my-node-1.kathikon,IP:127.0.0.1 rejected
