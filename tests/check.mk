@@ -226,7 +226,7 @@ LINT_FIRST  := $(addprefix lint/,layers banned libraft markdown)
 LINT_BINARY := $(addprefix lint/,symbols circles binary)
 LINT        := $(addprefix lint/,tidy scripts python elixir golang ruby javascript typescript checkjs format phrases spelling packages \
   cases commands size plants man pages calls slow) $(LINT_FIRST) $(LINT_BINARY)
-LINT_WIDE   := lint/headers lint/asserts
+LINT_WIDE   := lint/headers lint/asserts lint/sourcing
 $(B)/logs/lint/%.log: FORCE | $(PUBLIC) $(EMBEDDED) $(BUILD)/libraft.ok
 	@CC='$(CC)' BUILD=$(BUILD) $(COMPUTE) tests/lint/run.sh $*
 $(call passed,$(LINT_BINARY)): $(PROGRAMS)

@@ -18,7 +18,7 @@ cores=$(nproc)
 include_flags="-I. -Iclient/include -I$build/include"
 only=${KTH_LINT_FILES:-} # The files to check, one per line. `make check-changed` sets this variable.
 
-all_checks='format layers packages headers banned libraft phrases markdown cases commands size spelling plants scripts python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts tidy analyzer'
+all_checks='format layers packages headers banned libraft phrases markdown cases commands size spelling plants scripts sourcing python elixir golang ruby javascript typescript checkjs man pages calls symbols circles binary asserts tidy analyzer'
 
 # Prints the project's files that match the given find arguments, one per line. A check that compares files with each other
 # clears `only`.
@@ -67,7 +67,8 @@ is_tested_version() { # PROGRAM MAJOR
 }
 
 # The other linters, with the Debian 12 versions that the sources pass. Findings from any other version fail only CI.
-declare -A readers=([spelling]='codespell 2.2' [scripts]='shellcheck 0.9' [python]='mypy 1.0' [elixir]='elixir 1.14' [ruby]='rubocop 1.39')
+declare -A readers=([spelling]='codespell 2.2' [scripts]='shellcheck 0.9' [sourcing]='shellcheck 0.9'
+  [python]='mypy 1.0' [elixir]='elixir 1.14' [ruby]='rubocop 1.39')
 may_fail() { # CHECK
   local reader version
   read -r reader version <<<"${readers[$1]:-}"
@@ -221,19 +222,30 @@ plants() {
     END { exit bad }' tests/sim/plants.txt
 }
 
+shell_scripts() {
+  {
+    files -size -500k | each awk '/^#!.*[\/ ](ba)?sh( |$)/ { print FILENAME } { nextfile }'
+    files -name '*.sh' -o -name '*.bash' | new_only # A sourced script has no shebang line.
+  } | sort -u
+}
+sources_helpers='# shellcheck .*source=tests/'
+
 # Runs shellcheck, and also rejects `read -t`. If the timeout expires before the read starts, bash 5.2 may leave SIGCHLD blocked
 # and never see another child exit. `read -t 0`, which only polls, is safe.
+# ShellCheck would analyze the tests' helpers again for each script, so the checks that need them are left to `sourcing`.
 scripts() {
-  local all timed
-  all=$(files -size -500k | each grep -lE -m1 '^#!.*\b(ba)?sh\b' | while IFS= read -r script; do
-    head -1 "$script" | grep -qE '^#!.*\b(ba)?sh\b' && printf '%s\n' "$script"
-  done)
-  # A sourced script has no shebang line.
-  all=$({ echo "$all" && files -name '*.sh' -o -name '*.bash' | new_only; } | sort -u | grep .)
+  local all timed bad=0
+  all=$(shell_scripts)
   [ -n "$all" ] || return 0
   timed=$(grep -v '^tests/lint/' <<<"$all" | each grep -nHE '\bread( -[a-su-z]+)* -[a-su-z]*t *[^ 0]' | grep -v ':[0-9]*: *#')
-  [ -z "$timed" ] || printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"
-  each -n 10 -P "$cores" shellcheck -x <<<"$all" && [ -z "$timed" ]
+  [ -z "$timed" ] || { printf '%s\n  read -t with a timeout may hang; use sleep and then read -t 0\n' "$timed"; bad=1; }
+  { each grep -L "$sources_helpers" <<<"$all" || true; } | each -n 10 -P "$cores" shellcheck -x || bad=1
+  { each grep -l "$sources_helpers" <<<"$all" || true; } | each -n 10 -P "$cores" shellcheck -e SC1091,SC2034,SC2119,SC2120,SC2154 || bad=1
+  return "$bad"
+}
+# Runs shellcheck on the scripts together with the helpers that they source, which also finds unused and unassigned variables.
+sourcing() {
+  { shell_scripts | each grep -l "$sources_helpers" || true; } | each -n 10 -P "$cores" shellcheck -x
 }
 
 # Finds undefined names and unused imports, and type-checks everything except tests. Each file outside the package is checked separately.
@@ -428,20 +440,19 @@ asserts() {
   { product c | each grep -l KTH_ASSERT || true; } | one_by_one asserts_one
 }
 
-# Runs clang-tidy without its path-sensitive analyzer, which takes most of the time.
-tidy_one() {
-  # shellcheck disable=SC2086
-  clang-tidy-22 --quiet "--checks=$omitted" ${header_filter:+"--header-filter=$header_filter"} "$1" -- -std=c23 -D_GNU_SOURCE \
-    $include_flags 2>/dev/null
+# Runs clang-tidy with the given options on the files listed on stdin. A process takes several files, because its start is costly.
+run_tidy() {
+  # shellcheck disable=SC2016 # The inner shell expands these.
+  include_flags=$include_flags each -n 8 -P "$cores" sh -c 'clang-tidy-22 --quiet "$@" -- -std=c23 -D_GNU_SOURCE $include_flags 2>/dev/null' sh "$@"
 }
+# Runs clang-tidy without its path-sensitive analyzer, which takes most of the time.
 tidy() {
-  local bad=0
-  local -x omitted=${1--clang-analyzer-*} header_filter=
+  local omitted=${1--clang-analyzer-*} new_headers bad=0
   is_tested_version clang-tidy-22 22 || return 0
-  product c | one_by_one tidy_one || bad=1
+  product c | run_tidy "--checks=$omitted" || bad=1
   # Findings in the older headers that a new test includes do not count.
-  header_filter="(^|/)($({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|'))\$"
-  files -path './tests/*.c' | new_only | one_by_one tidy_one || bad=1
+  new_headers=$({ echo none && only='' files -path './tests/*.h' | new_only; } | paste -sd '|')
+  files -path './tests/*.c' | new_only | run_tidy "--checks=$omitted" "--header-filter=(^|/)($new_headers)\$" || bad=1
   return "$bad"
 }
 # Runs clang-tidy with all checks.

@@ -206,6 +206,10 @@ fault plants 'an injected bug that no longer applies' \
   "mkdir tests/sim; printf 'plant odd\nfile node/main.c\nfrom no such text\nto x\n' >tests/sim/plants.txt" 'odd: expected exactly one match in node/main.c'
 fault scripts 'an unquoted variable' "printf '#!/bin/sh\nrm \$1/x\n' >node/start" 'SC2086'
 fault scripts 'an unquoted variable in a new sourced script' "add tests/new.sh '# shellcheck shell=bash\ncat \$1'" 'SC2086'
+fault scripts 'an unquoted variable in a script that sources a helper' \
+  "add tests/new.sh '#!/bin/sh\n# shellcheck source=tests/support/go-settings\n. ./helper\ncat \$1'" 'SC2086'
+fault sourcing 'a variable that the helper does not assign' \
+  "add tests/new.sh '#!/bin/sh\n# shellcheck source=tests/support/go-settings\n. ./helper\ncat \"\$cachee\"'" 'SC2154'
 fault scripts 'a read that may hang' "printf '#!/bin/bash\nread -r -t 1 line\necho \"\$line\"\n' >node/start" 'read -t with a timeout'
 fault python 'an unused import' "add client/a.py 'import os'" "'os' imported but unused"
 fault python 'a function without types' "add client/a.py 'def f(a):\n    return a'" 'missing a type annotation'
