@@ -3,7 +3,7 @@
 # and a realistic application. Arguments are `core`, `wide` or names of parts. The tests use the first Go on the PATH, and no network.
 # shellcheck source=tests/integration/clients/parts.sh
 . "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
-export HOME=$scratch GOSUMDB=off GOFLAGS="$GOFLAGS -modcacherw -count=1"
+export HOME=$scratch GOSUMDB=off GOFLAGS='-modcacherw -count=1'
 export GOPATH=$scratch/gopath GOMODCACHE=$scratch/modules XDG_CONFIG_HOME=$scratch/config GIT_CONFIG_GLOBAL=$scratch/gitconfig
 package=$root/client/go programs=$root/tests/integration/clients/go
 
@@ -14,7 +14,8 @@ quietly make_repository go
 quietly git -C "$repository" tag client/go/v0.99.0
 
 suite() {
-  run_suite go go test -v -race ./...
+  # Most of the time goes into compiling the standard library for the race detector, which is faster with fewer garbage collections.
+  GOGC=800 go build -race testing net/http/httptest && run_suite go go test -v -race -vet=off ./... # The linters run go vet.
 }
 
 tls() {
