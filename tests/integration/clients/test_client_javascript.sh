@@ -6,6 +6,7 @@
 # shellcheck source=tests/integration/clients/javascript/service/check.sh
 . "$root/tests/integration/clients/javascript/service/check.sh"
 "$root/tests/support/require-nodejs" || exit 1
+packages=$("$root/tests/support/environment" locked "$root/tests/integration/third_party") || fail 'cannot install Express'
 speed_up_runtimes
 
 # The programs below import the package from node_modules, as a program does.
@@ -26,14 +27,14 @@ types() {
 recipes() {
   local signal id
   mkdir recipes && cd recipes || return 1
-  ln -sfn /usr/share/nodejs/express ../node_modules/express
+  ln -sfn "$packages/node_modules/express" ../node_modules/express
   blocks "$root/client/javascript/README.md" .
   cp ../database.mjs .
   echo 'worker.handle("query", (args, job) => pool.query(job));' >>express_shop.mjs
   start_node shop
   for signal in TERM INT; do
     pick_port
-    NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs node express_shop.mjs "$port" >printed &
+    node express_shop.mjs "$port" >printed &
     sends_order --json '{"email": "ada@example.org"}' "127.0.0.1:$port/orders" &&
       id=$("$kathikon" enqueue query --queue express --args '{}') && within 60 has_progress "$id" && kill -"$signal" $! &&
       unless_hung tail --pid $! -s 0.1 -f /dev/null && wait $! && printf 'queried\nclosed\n' | diff - printed &&
