@@ -240,7 +240,9 @@ CHECK_TESTS := $(filter-out $(SANITIZED),$(NODE_TESTS)) $(CHAOS_TESTS) $(DISK_TE
 # Tests write no bytecode, so each of their Python processes would compile the package again.
 bytecode:
 	@/usr/bin/python3 -m compileall -qq client/python/kathikon || true
-ready-check: bytecode $(NODE_TEST_PROGRAMS) $(SIM_MAIN) $(CHAOS) $(RELEASED) ready-variant-asan
+# This goal needs only the packages of `make test`, so CI builds it while the other packages are being installed.
+ready-release: $(PROGRAMS) $(TEST_AIDS) $(SIM_MAIN) $(CHAOS) $(RELEASED)
+ready-check: bytecode ready-release ready-variant-asan
 # The longest tests start first.
 run-check: $(call passed,rows/all lint/tidy) variant-asan $(call passed,$(CHECK_TESTS) $(LINT) $(TEST_TESTS))
 ready-test: $(PROGRAMS) $(FIRST_PROGRAMS)

@@ -36,7 +36,7 @@ fails "${unit[@]}"
 passed 'an object from a plain make does not hide its warning from the checks'
 
 take .ci/run
-write Makefile 'test: build/release/logs/first.log' 'check: build/release/logs/second.log' \
+write Makefile 'ready-release:' 'test: build/release/logs/first.log' 'check: build/release/logs/second.log' \
   '%.log: ; @tests/run.sh $@ test -e $(notdir $*)'
 fails .ci/run
 expect_text "$out" '0 passed, 2 failed'
@@ -45,7 +45,7 @@ fails .ci/run
 expect_text "$out" 'FAILED: first'
 passed 'CI continues after a failure of make test, and still fails'
 
-write Makefile 'test check: build/release/logs/only.log' '%.log: ; @tests/run.sh $@ sh only'
+write Makefile 'ready-release:' 'test check: build/release/logs/only.log' '%.log: ; @tests/run.sh $@ sh only'
 write only true
 succeeds .ci/run
 write only 'echo "SKIPPED: there is no IPv6"'
