@@ -207,7 +207,7 @@ void apply_batch_cancel(struct fsm *fsm, const struct command *command, struct b
         return;
     }
     const struct batch *batch = batch_at(&fsm->batches, slot);
-    if (batch_has_ended(batch) && !was_cancelled(fsm, batch)) {
+    if (batch_is_final(batch) && !was_cancelled(fsm, batch)) {
         result_encode_status(out, command->type, KTH_ERR_STATE, "the batch has already finished");
         return;
     }

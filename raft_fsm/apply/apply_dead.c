@@ -32,7 +32,8 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
                 dead_scan_advance(&scan, slot);
                 continue;
             }
-            transition_retry(fsm, slot, dead->keep_attempts != 0, false);
+            transition_retry(fsm, slot, dead->keep_attempts != 0,
+                             fsm_has(fsm, FEATURE_KEPT_EXPIRY));
         } else {
             transition_remove(fsm, slot);
         }

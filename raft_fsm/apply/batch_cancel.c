@@ -49,6 +49,13 @@ struct walk {
     uint32_t job;   /* SLOT_NONE if the batch itself is next. */
 };
 
+/* Returns true if the walk visits the members of the batch in @slot. Since feature level 11, a finished
+ * batch can have stopped members. */
+static bool is_visited(const struct fsm *fsm, uint32_t slot)
+{
+    return fsm_has(fsm, FEATURE_RESUMES) || !batch_has_ended(batch_at(&fsm->batches, slot));
+}
+
 /* Returns the position of @cursor. If its batch or job was removed, the walk repeats some steps. */
 static struct walk walk_resume(const struct fsm *fsm, uint32_t root, struct slice cursor)
 {
@@ -64,16 +71,17 @@ static struct walk walk_resume(const struct fsm *fsm, uint32_t root, struct slic
     if (outer == SLOT_NONE) return start;
     uint32_t job = job_table_find(&fsm->jobs, &ids[1]);
     bool is_member = job != SLOT_NONE && (job_at(&fsm->jobs, job)->flags & JOB_FLAG_MEMBER) != 0 &&
-                     transition_batch_of(fsm, job_at(&fsm->jobs, job)) == batch;
+                     transition_batch_of_any(fsm, job_at(&fsm->jobs, job)) == batch &&
+                     is_visited(fsm, batch);
     return (struct walk){root, batch, is_member ? job : SLOT_NONE};
 }
 
 /* Returns the batch to visit after the jobs of the current batch, or SLOT_NONE. */
-static uint32_t next_batch(const struct batch_table *table, const struct walk *walk)
+static uint32_t next_batch(const struct fsm *fsm, const struct walk *walk)
 {
+    const struct batch_table *table = &fsm->batches;
     uint32_t at = walk->batch;
-    uint32_t next =
-        batch_has_ended(batch_at(table, at)) ? SLOT_NONE : batch_side_at(table, at)->inner.first;
+    uint32_t next = is_visited(fsm, at) ? batch_side_at(table, at)->inner.first : SLOT_NONE;
     while (next == SLOT_NONE && at != walk->root) {
         next = slot_list_next(batch_inner_links(table), at);
         at = batch_table_outer(table, batch_at(table, at));
@@ -87,15 +95,18 @@ static bool walk_step(struct fsm *fsm, struct walk *walk)
     const struct batch_table *table = &fsm->batches;
     bool has_cancelled = false;
     if (walk->job != SLOT_NONE) {
-        has_cancelled =
-            !job_is_finished(job_at(&fsm->jobs, walk->job)) && cancel_member(fsm, walk->job);
+        /* A job that was retried after its batch had finished no longer belongs to that batch. */
+        has_cancelled = !job_is_finished(job_at(&fsm->jobs, walk->job)) &&
+                        !batch_has_ended(batch_at(table, walk->batch)) &&
+                        cancel_member(fsm, walk->job);
+        transition_give_up(fsm, walk->job);
         walk->job = slot_list_next(batch_job_links(table), walk->job);
-    } else if (!batch_has_ended(batch_at(table, walk->batch))) {
+    } else {
         transition_batch_cancel(fsm, walk->batch, true);
         walk->job = batch_side_at(table, walk->batch)->jobs.first;
     }
-    if (batch_has_ended(batch_at(table, walk->batch))) walk->job = SLOT_NONE;
-    if (walk->job == SLOT_NONE) walk->batch = next_batch(table, walk);
+    if (!is_visited(fsm, walk->batch)) walk->job = SLOT_NONE;
+    if (walk->job == SLOT_NONE) walk->batch = next_batch(fsm, walk);
     return has_cancelled;
 }
 
@@ -130,11 +141,10 @@ bool batch_cancel_cursor_is_valid(const struct fsm *fsm, const struct batch *bat
 size_t batch_cancel_step(struct fsm *fsm, uint32_t slot, const struct batch_members *request,
                          uint8_t cursor_out[BATCH_CANCEL_CURSOR_MAX])
 {
-    if (batch_has_ended(batch_at(&fsm->batches, slot))) return 0;
     transition_batch_cancel(fsm, slot, request->cursor.size == 0);
-    if (batch_has_ended(batch_at(&fsm->batches, slot))) return 0;
+    if (!is_visited(fsm, slot)) return 0;
     size_t size = fsm_has(fsm, FEATURE_MEMBER_LISTS)
                       ? cancel_by_walk(fsm, slot, request, cursor_out)
                       : cancel_by_scan(fsm, slot, request, cursor_out);
-    return batch_has_ended(batch_at(&fsm->batches, slot)) ? 0 : size;
+    return is_visited(fsm, slot) ? size : 0;
 }

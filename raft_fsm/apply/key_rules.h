@@ -7,9 +7,9 @@
 #include "raft_fsm/state/state.h"
 
 enum key_action {
-    KEY_IS_FREE,      /* The key has no holder, or one that is being cancelled. */
+    KEY_IS_FREE,      /* The key has no holder, or one that the new job waits for. */
     KEY_IS_TAKEN,     /* The holder loses the key, but keeps its state. */
-    KEY_REPLACES,     /* The holder is cancelled. */
+    KEY_REPLACES,     /* The holder follows the new job, or is cancelled. */
     KEY_IS_DUPLICATE, /* The holder does the work of the new job. */
 };
 
@@ -17,7 +17,7 @@ struct key_ruling {
     enum key_action action;
     uint32_t holder; /* The slot of the job that the action concerns, or SLOT_NONE. */
     bool follows;    /* The new job is stored as a follower, with `link`. */
-    struct job_follows link;
+    struct job_link link;
 };
 
 /* Returns the ruling for @spec, whose batch must admit it. @adder is the running job that enqueues
@@ -31,8 +31,11 @@ static inline bool waits_for_first_claim(const struct job *job)
     return job->token == 0 && (job->state == KTH_JOB_SCHEDULED || job->state == KTH_JOB_AVAILABLE);
 }
 
-/* Returns @options with each dependency on a relayed duplicate changed to one on its holder, which a
- * direct enqueue would have returned. The result may be stored in the empty buffer @memory. */
+/* Returns true if @job was cancelled as replaced and has a link, which is stored in *@link_out. */
+bool key_rules_find_successor(const struct job *job, struct job_link *link_out);
+
+/* Returns @options with each dependency on a relayed duplicate changed to one on its holder, and each
+ * dependency on a replaced job to one on its successor. The result may be stored in the empty buffer @memory. */
 struct slice key_rules_await_holders(const struct fsm *fsm, struct slice options,
                                      struct buffer *memory);
 

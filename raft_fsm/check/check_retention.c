@@ -106,13 +106,15 @@ static const char *check_finished_batches(const struct fsm *fsm, struct recount 
     for (; slot != SLOT_NONE; slot = slot_list_next(batch_number_links(&fsm->batches), slot)) {
         const struct batch *batch = batch_at(&fsm->batches, slot);
         if (!batch_has_ended(batch)) continue;
-        bool is_pinned = batch_is_pinned(fsm, batch);
-        const struct timer timer = {batch->ended_ms + fsm->options.retention_ms, batch->number,
-                                    slot};
-        if (!has_timer(is_pinned ? &fsm->ended_pinned : &fsm->ended, timer, sum)) {
+        const struct timer_heap *heap =
+            (batch->flags & BATCH_HAS_WORK) != 0 ? &fsm->ended_work : &fsm->ended;
+        if (batch_is_pinned(fsm, batch)) heap = &fsm->ended_pinned;
+        const struct timer timer = {batch_kept_since_ms(batch) + fsm->options.retention_ms,
+                                    batch->number, slot};
+        if (!has_timer(heap, timer, sum)) {
             return "a finished batch is not in its heap";
         }
-        if (!is_pinned) sum->used[USAGE_STATE_BYTES][TIER_BATCHES] += batch_cost(batch);
+        if (heap == &fsm->ended) sum->used[USAGE_STATE_BYTES][TIER_BATCHES] += batch_cost(batch);
     }
     return NULL;
 }
@@ -132,7 +134,8 @@ static void count_dependents(const struct fsm *fsm, struct pin_table *pins)
             struct pin *pin = pages_edit(&pins->records, pin_table_ensure(pins, &id));
             pin->dependents[DEPENDENTS_UNFINISHED] += !job_is_finished(job);
             pin->dependents[DEPENDENTS_CANCELLED] += is_cancelled;
-            pin->dependents[DEPENDENTS_DEAD] += is_dead;
+            pin->dependents[job_is_stopped(job) ? DEPENDENTS_RESUMABLE : DEPENDENTS_DEAD] +=
+                is_dead;
         }
     }
 }
@@ -179,8 +182,8 @@ static const char *check_unfinished(const struct fsm *fsm)
 static const char *check_totals(const struct fsm *fsm, const struct recount *sum)
 {
     uint64_t timers = (uint64_t)fsm->retention.count + fsm->eviction[0].count +
-                      fsm->eviction[1].count + fsm->ended.count + fsm->ended_pinned.count +
-                      fsm->pin_ends.count + fsm->pins.batches.count;
+                      fsm->eviction[1].count + fsm->ended.count + fsm->ended_work.count +
+                      fsm->ended_pinned.count + fsm->pin_ends.count + fsm->pins.batches.count;
     for (unsigned tier = 0; tier <= TIER_KEYS; tier++) {
         timers += fsm->classified[tier][false].count + fsm->classified[tier][true].count;
     }

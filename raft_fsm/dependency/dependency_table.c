@@ -43,12 +43,14 @@ uint32_t dependency_table_group(const struct dependency_table *table, uint32_t u
     return group;
 }
 
-uint32_t dependency_table_edge(const struct dependency_table *table, uint32_t dependent)
+uint32_t dependency_table_edge(const struct dependency_table *table, uint32_t dependent,
+                               unsigned lists)
 {
     struct hash_probe probe;
     uint32_t edge = hash_index_first(&table->by_dependent, slot_hash(dependent), &probe);
-    while (edge != SLOT_NONE && dependency_edge_at(table, edge)->dependent != dependent) {
-        edge = hash_index_next(&table->by_dependent, &probe);
+    for (; edge != SLOT_NONE; edge = hash_index_next(&table->by_dependent, &probe)) {
+        const struct dependency_edge *found = dependency_edge_at(table, edge);
+        if (found->dependent == dependent && (lists >> found->list & 1) != 0) break;
     }
     return edge;
 }

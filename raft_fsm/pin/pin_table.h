@@ -11,7 +11,15 @@
 #include "raft_fsm/base/job_id.h"
 
 /* The dependents that keep a job. A cancelled dependent can also count as a dead letter. */
-enum dependents { DEPENDENTS_UNFINISHED, DEPENDENTS_CANCELLED, DEPENDENTS_DEAD, DEPENDENTS_COUNT };
+enum dependents {
+    DEPENDENTS_UNFINISHED,
+    DEPENDENTS_CANCELLED,
+    DEPENDENTS_DEAD,
+    /* Stopped jobs count here instead of as dead letters. They keep only completed jobs, because they
+     * are kept for a failed job themselves. */
+    DEPENDENTS_RESUMABLE,
+    DEPENDENTS_COUNT,
+};
 
 struct pin {
     struct kth_id id;

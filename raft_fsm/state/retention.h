@@ -36,6 +36,10 @@ void retention_rerun_changed(struct fsm *fsm, const struct kth_id *id);
 /* Call with -1 before and with 1 after a change to the size of a job that stays in its list. */
 void retention_count_bytes(struct fsm *fsm, const struct job *job, int sign);
 
+/* Call before and after a change to the link or the unmet dependencies of a cancelled job. */
+void retention_edit_begin(struct fsm *fsm, uint32_t slot, const struct job *job);
+void retention_edit_end(struct fsm *fsm, uint32_t slot, const struct job *job);
+
 /* Call after a batch has finished, and before a finished batch is removed. */
 void retention_batch_added(struct fsm *fsm, uint32_t slot);
 void retention_batch_removed(struct fsm *fsm, uint32_t slot);
@@ -57,7 +61,7 @@ uint64_t retention_due_ms(const struct fsm *fsm);
 /* Removes or classifies one job, or evicts one batch. Returns false if nothing is due. */
 bool retention_step(struct fsm *fsm);
 
-/* Removes a batch whose retention has ended. Returns false if there is none. */
+/* Removes a batch whose retention has ended, or renews it if it can be repaired. Returns false if there is none. */
 bool retention_expire_batch(struct fsm *fsm);
 
 /* Returns true if a limit is so near that removals must not be delayed. */

@@ -49,6 +49,7 @@ static void init_retention(struct fsm *fsm)
     timer_heap_init(&fsm->pin_ends, &fsm->jobs.side, offsetof(struct job_side, pin_place));
     uint32_t place = offsetof(struct batch_side, timer_place);
     timer_heap_init(&fsm->ended, &fsm->batches.side, place);
+    timer_heap_init(&fsm->ended_work, &fsm->batches.side, place);
     timer_heap_init(&fsm->ended_pinned, &fsm->batches.side, place);
     place = offsetof(struct job_side, timer_place);
     for (unsigned tier = 0; tier <= TIER_KEYS; tier++) {
@@ -122,6 +123,7 @@ void fsm_state_free(struct fsm *fsm)
     timer_heap_release(&fsm->eviction[0]);
     timer_heap_release(&fsm->eviction[1]);
     timer_heap_release(&fsm->pin_ends);
+    timer_heap_release(&fsm->ended_work);
     timer_heap_release(&fsm->ended_pinned);
     for (unsigned tier = 0; tier <= TIER_KEYS; tier++) {
         timer_heap_release(&fsm->classified[tier][false]);

@@ -5,7 +5,8 @@
 static void count_open_batches(const struct fsm *fsm, struct usage_result *result)
 {
     const struct batch_table *table = &fsm->batches;
-    uint32_t left = table->records.used - fsm->ended.count - fsm->ended_pinned.count;
+    uint32_t left =
+        table->records.used - fsm->ended.count - fsm->ended_work.count - fsm->ended_pinned.count;
     for (uint32_t slot = table->by_number.last; left > 0 && slot != SLOT_NONE;
          slot = batch_side_at(table, slot)->by_number.prev) {
         const struct batch *batch = batch_at(table, slot);

@@ -21,6 +21,7 @@ static void leave_tombstone(struct fsm *fsm, uint32_t slot, struct job *job)
     }
     job->state = JOB_GONE;
     job->flags = 0;
+    job->waits_for = 0;
     job->kept = (struct job_kept){0};
     job->available_ms = fsm->core.wall_ms;
     job->error_count = 0;
@@ -36,6 +37,8 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     if (job_may_have_options(job_at(&fsm->jobs, slot))) {
         reruns_forget_if_failed(fsm, slot);
         reruns_forget_copies(fsm, slot);
+        if (job_at(&fsm->jobs, slot)->state == KTH_JOB_CANCELLED)
+            transition_dependency_leave(fsm, slot);
     }
     struct job *job = move_leave(fsm, slot);
     idle_queue_job_removed(fsm, job->queue);

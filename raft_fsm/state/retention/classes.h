@@ -22,7 +22,7 @@ static inline enum tier eviction_tier(const struct fsm *fsm, enum tier tier)
 static inline bool class_is_evictable(enum job_class job_class)
 {
     return job_class != JOB_CLASS_NONE && job_class != JOB_CLASS_WORK &&
-           job_class != JOB_CLASS_CAUSE;
+           job_class != JOB_CLASS_CAUSE && job_class != JOB_CLASS_STOPPED_WORK;
 }
 
 /* Returns true if a job of this class has a timer in pins.h. */
@@ -68,6 +68,10 @@ bool job_holds_timed_key(const struct fsm *fsm, const struct job *job);
 
 /* Returns true if the callback job of a finished batch is unfinished or a dead letter. */
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
+
+/* Returns true if a retry can still reopen @batch, because the job that has caused the failure of one of
+ * its latest failed members is within its retention. */
+bool batch_can_be_repaired(const struct fsm *fsm, const struct batch *batch);
 
 /* These functions return the wall time at which a pin ends. That is 0 if there is no such pin, and
  * UINT64_MAX if the time is unknown. @reason is a class that ends, but not with a batch. */

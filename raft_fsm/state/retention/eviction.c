@@ -186,6 +186,11 @@ struct eviction eviction_last_batch(const struct fsm *fsm)
     return oldest_batch(fsm, &fsm->ended_pinned, fsm->options.retention_ms);
 }
 
+struct eviction eviction_failed_batch(const struct fsm *fsm)
+{
+    return oldest_batch(fsm, &fsm->ended_work, min_age_ms(fsm, true));
+}
+
 static unsigned tiers_above_share(const struct fsm *fsm, enum usage_measure measure, uint64_t limit)
 {
     return tiers_above(fsm, measure, 0, limit / 16) & ~spared(fsm, measure, limit / 16, true);

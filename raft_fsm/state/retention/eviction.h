@@ -57,4 +57,7 @@ uint64_t eviction_disk_target(const struct fsm *fsm, enum usage_measure measure,
 /* Returns the batch to evict if a request would otherwise be rejected. */
 struct eviction eviction_last_batch(const struct fsm *fsm);
 
+/* Returns the eviction of the oldest batch with BATCH_HAS_WORK. */
+struct eviction eviction_failed_batch(const struct fsm *fsm);
+
 #endif

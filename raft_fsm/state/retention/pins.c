@@ -31,23 +31,31 @@ void retention_batch_changed(struct fsm *fsm, const struct kth_id *id)
     if (at != SLOT_NONE) set_batch_timer(fsm, at);
 }
 
+static struct timer_heap *batch_heap(struct fsm *fsm, uint32_t slot)
+{
+    if (batch_side_at(&fsm->batches, slot)->is_pinned) return &fsm->ended_pinned;
+    bool has_work = (batch_at(&fsm->batches, slot)->flags & BATCH_HAS_WORK) != 0;
+    return has_work ? &fsm->ended_work : &fsm->ended;
+}
+
 void retention_batch_added(struct fsm *fsm, uint32_t slot)
 {
     const struct batch *batch = batch_at(&fsm->batches, slot);
-    const struct timer timer = {batch->ended_ms + fsm->options.retention_ms, batch->number, slot};
-    bool is_pinned = batch_is_pinned(fsm, batch);
-    batch_side_at(&fsm->batches, slot)->is_pinned = is_pinned;
-    timer_heap_add(is_pinned ? &fsm->ended_pinned : &fsm->ended, &timer);
-    if (is_pinned) return;
+    const struct timer timer = {batch_kept_since_ms(batch) + fsm->options.retention_ms,
+                                batch->number, slot};
+    batch_side_at(&fsm->batches, slot)->is_pinned = batch_is_pinned(fsm, batch);
+    struct timer_heap *heap = batch_heap(fsm, slot);
+    timer_heap_add(heap, &timer);
+    if (heap != &fsm->ended) return;
     fsm->used[USAGE_STATE_BYTES][USAGE_BATCHES] -= batch_cost(batch);
     fsm->finished[USAGE_STATE_BYTES][TIER_BATCHES] += batch_cost(batch);
 }
 
 void retention_batch_removed(struct fsm *fsm, uint32_t slot)
 {
-    bool is_pinned = batch_side_at(&fsm->batches, slot)->is_pinned;
-    timer_heap_remove(is_pinned ? &fsm->ended_pinned : &fsm->ended, slot);
-    if (is_pinned) return;
+    struct timer_heap *heap = batch_heap(fsm, slot);
+    timer_heap_remove(heap, slot);
+    if (heap != &fsm->ended) return;
     uint64_t cost = batch_cost(batch_at(&fsm->batches, slot));
     fsm->finished[USAGE_STATE_BYTES][TIER_BATCHES] -= cost;
     fsm->used[USAGE_STATE_BYTES][USAGE_BATCHES] += cost;
@@ -72,11 +80,13 @@ void pins_count_dependent(struct fsm *fsm, const struct job *job, enum job_class
 {
     struct job_after after;
     if (!job_after_find(job_payload(job).options, &after)) return;
+    bool is_resumable = reason == JOB_CLASS_DEAD_INPUT && job_is_stopped(job);
     for (uint32_t i = 0; i < after.count; i++) {
         const struct kth_id id = job_after_at(&after, i);
         uint32_t at = pin_table_ensure(&fsm->pins, &id);
         struct pin *pin = pages_edit(&fsm->pins.records, at);
-        pin->dependents[class_dependents(reason)] += (uint32_t)sign;
+        pin->dependents[is_resumable ? DEPENDENTS_RESUMABLE : class_dependents(reason)] +=
+            (uint32_t)sign;
         pin_table_trim(&fsm->pins, at);
         set_job_timer(fsm, &id, reason);
     }
