@@ -39,6 +39,10 @@ bool visibility_finds_queue(const struct fsm_visibility *visible, const struct f
 bool visibility_has_schedule(const struct fsm_visibility *visible, struct slice name);
 bool visibility_has_batch(const struct fsm_visibility *visible, const struct batch *batch);
 
+/* Returns @link with a zero id, unless the client may see the job or batch that it names. */
+struct job_link visibility_of_link(const struct fsm_visibility *visible, const struct fsm *fsm,
+                                   struct job_link link);
+
 /* Like visibility_finds_queue(), with an inline fast path for unrestricted clients. */
 static inline bool visibility_has_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
                                         uint32_t slot)

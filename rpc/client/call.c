@@ -32,6 +32,7 @@ void call_reset(struct call *call)
     call->attempts = 0;
     call->arrived_max = 0;
     call->maybe_applied = false;
+    call->lacks_links = false;
 }
 
 bool call_is_write(const struct call *call)

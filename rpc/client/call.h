@@ -50,6 +50,8 @@ struct call {
     bool wants_details;
     /* The caller recognizes jobs whose contents are hidden; see command/queries/operate.h. */
     bool accepts_hidden;
+    /* Ask for the links of jobs, if the query is in LINKS_TABLE. See `lacks_links`. */
+    bool wants_links;
     /* Send only to nodes of this cluster. If 0, the engine's pinned_id applies. */
     uint64_t cluster_id;
     /* Address of the client on whose behalf the call is made, for the node's log. NULL: none. */
@@ -66,6 +68,8 @@ struct call {
     enum kth_status status;
     struct slice body;    /* Body of a successful result. Owned by the call. */
     uint64_t answered_by; /* Cluster id of the node that responded, or 0 if it is in no cluster. */
+    /* A node of 0.11.0 rejected `wants_links`, so the engine repeated the query without it. */
+    bool lacks_links;
     char message[CALL_ERROR_SIZE];
 
     /* Private to the engine. */

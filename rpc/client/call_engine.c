@@ -116,6 +116,7 @@ static bool encode_again(struct call *call, uint64_t now_ms)
     if (call->prepare != NULL && !call->prepare(call, now_ms)) return false;
     query_raise_version(&call->command, 0);
     if (call->accepts_hidden) query_accept_hidden(&call->command);
+    query_want_links(&call->command, call->wants_links && !call->lacks_links);
     if (!call->wants_details) return true;
     command_raise_version(&call->command, COMMAND_VERSION_LEVEL_4);
     command_want_occurrences(&call->command);

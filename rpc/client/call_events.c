@@ -483,7 +483,11 @@ static void handle_event(struct call_engine *calls, const struct protocol_event 
         }
         call = open_calls_find(&calls->open, event->request_id);
         if (call == NULL) break;
-        if (is_permanent_error(calls, &event->error)) {
+        if (event->error.status == KTH_ERR_FORMAT &&
+            query_wants_links(buffer_slice(&call->command))) {
+            call->lacks_links = true;
+            open_calls_return(&calls->open, call, now_ms);
+        } else if (is_permanent_error(calls, &event->error)) {
             finish_rejected(calls, call, event->error.status, event->error.text);
         } else {
             on_call_error(calls, call, &event->error, now_ms);

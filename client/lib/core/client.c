@@ -313,6 +313,7 @@ void client_query(const struct kth_client *client, struct call *call)
     call_init(call, KTH_COMMAND_BYTES_MAX);
     call->stale = client->stale;
     call->accepts_hidden = client->accepts_hidden;
+    call->wants_links = client->wants_links;
 }
 
 enum kth_status client_fail_format(struct kth_client *client, const char *what)

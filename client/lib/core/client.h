@@ -101,6 +101,7 @@ struct kth_client {
     _Atomic bool stale;
     /* See struct call. Only the CLI sets this. The args of a hidden schedule are then NULL. */
     bool accepts_hidden;
+    bool wants_links; /* See struct call. Only the CLI sets this. */
     struct spool_fallback spool_fallback;
     struct refill *refills; /* Protected by engine.lock. */
     /* If set, all bulk calls count as parts of one request. Only for a single-threaded program. */

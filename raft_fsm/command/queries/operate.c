@@ -72,7 +72,7 @@ bool query_can_hide(const uint8_t *header)
 void query_accept_hidden(struct buffer *command)
 {
     if (command->size < COMMAND_HEADER_BYTES || !query_can_hide(command->data)) return;
-    command->data[HEADER_FLAGS] = QUERY_ACCEPTS_HIDDEN;
+    command->data[HEADER_FLAGS] |= QUERY_ACCEPTS_HIDDEN;
 }
 
 /* ---- Results ---- */

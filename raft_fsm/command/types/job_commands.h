@@ -96,6 +96,7 @@ struct query_checkpoint {
 /* QUERY_JOB_ROW is like version 3 of QUERY_JOB, but omits the args and the result. */
 struct query_job_row {
     struct kth_id id;
+    uint8_t version; /* Set by the decoder. See LINKS_TABLE. */
 };
 #define FIELDS_query_job_row(F) F(id, id)
 

@@ -127,7 +127,7 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
         command_encode_query_export(to, &(struct query_export){.id = job.id});
         return true;
     case QUERY_JOB_ROW:
-        command_encode_query_job_row(to, &(struct query_job_row){job.id});
+        command_encode_query_job_row(to, &(struct query_job_row){.id = job.id});
         return true;
     case QUERY_CHECKPOINT:
         command_encode_query_checkpoint(to, &(struct query_checkpoint){job.id});
@@ -321,6 +321,65 @@ TEST(a_scheduled_dependent_is_reported_only_for_its_own_visible_queue)
     command_encode_cancel(fx_next(fx), &(struct command_cancel){.id = upstream});
     assert_int_equal(fx_apply(fx), KTH_OK);
     assert_false(has_dependents(fx, "", NULL));
+}
+
+/* Enqueues job @n after job @upstream. */
+static void enqueue_after(struct fixture *fx, uint64_t n, const char *queue, uint64_t upstream)
+{
+    const struct kth_id id = fx_id(upstream);
+    struct job_spec spec = fx_spec(n);
+    struct buffer options;
+    buffer_init(&options, 64);
+    job_after_put(&options, JOB_AFTER_CANCEL, &id, 1);
+    spec.queue = slice_text(queue);
+    spec.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&options);
+}
+
+/* Stops job 70 in "secret" by cancelling job OPEN, which stops job 71 in "mail.in". */
+static void stop_chain(struct fixture *fx)
+{
+    command_encode_level(fx_next(fx), &(struct command_level){FEATURE_RESUMES});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    enqueue_after(fx, 70, "secret", OPEN);
+    enqueue_after(fx, 71, "mail.in", 70);
+    command_encode_cancel(fx_next(fx), &(struct command_cancel){.id = fx_id(OPEN)});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+/* Returns true if the response to the prepared query has a job that was stopped by @cause. */
+static bool shows_link(struct fixture *fx, const struct limited *as, struct kth_id cause)
+{
+    uint8_t option[4 + JOB_LINK_BYTES] = {JOB_OPTION_LINK, 0, JOB_LINK_BYTES};
+    (void)job_link_encode(&(struct job_link){cause, LINK_NEEDS, .resumes = true}, option + 4);
+    return has(ask(fx, as), option, sizeof option);
+}
+
+TEST(a_link_is_shown_on_request_and_names_only_a_visible_job)
+{
+    static const uint16_t linked[] = {QUERY_JOB,    QUERY_JOB_ROW, QUERY_WAIT,
+                                      QUERY_SEARCH, QUERY_FIND,    QUERY_JOBS};
+    struct fixture *fx = *state;
+    const struct limited as = seer(COMMAND_VERB_INSPECT);
+    const struct query_search search = {
+        .queue = slice_text("mail.in"), .limit = 9, .state = KTH_JOB_CANCELLED};
+    const struct query_jobs jobs = {.queue = search.queue, .limit = 9, .state = search.state};
+    stop_chain(fx);
+    for (size_t i = 0; i < sizeof linked / sizeof *linked; i++) {
+        struct buffer *to = fx_query(fx);
+        switch (linked[i]) {
+        case QUERY_SEARCH: command_encode_search(to, QUERY_SEARCH, &search); break;
+        case QUERY_FIND: command_encode_query_find(to, &(struct query_find){.search = search}); break;
+        case QUERY_JOBS: command_encode_query_jobs(to, &jobs); break;
+        default: (void)ask_for_one(to, linked[i], 71, search.queue);
+        }
+        query_raise_version(to, 0);
+        assert_false(shows_link(fx, NULL, fx_id(70)));
+        query_want_links(to, true);
+        assert_true(shows_link(fx, NULL, fx_id(70)));
+        assert_true(shows_link(fx, &as, (struct kth_id){{0}}));
+    }
 }
 
 TEST(totals_are_for_who_sees_all_queues)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/lib/core/client.h"
 #include "rpc/client/os.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/prng.h"
@@ -583,6 +584,28 @@ TEST(a_node_of_another_version_is_told_at_once)
     assert_true(os_now_ms() - begin < SLACK_MS);
     kth_client_close(client, 0);
     fake_server_free(server);
+}
+
+/* Responds as a node of 0.11.0 that has no jobs. */
+static void without_links(struct fake_server *server, const struct fake_request *request,
+                          uint32_t number, struct fake_reply *reply)
+{
+    (void)server;
+    (void)number;
+    bool is_corrupt = query_wants_links(slice_of(request->bytes, request->size));
+    reply->action = is_corrupt ? FAKE_ERROR : FAKE_ANSWER;
+    reply->error = (struct wire_error){.status = KTH_ERR_FORMAT};
+    result_encode_status(&reply->result, QUERY_JOB, KTH_ERR_NOT_FOUND, "no job has that id");
+}
+
+TEST(a_query_is_repeated_without_links_for_a_node_that_rejects_them)
+{
+    struct kth_job *job = NULL;
+    begin(without_links, NULL, 20000);
+    handle->wants_links = true;
+    assert_int_equal(kth_get(handle, &(struct kth_id){{1}}, &job), KTH_ERR_NOT_FOUND);
+    end(0);
+    assert_int_equal(node->request_count, 2);
 }
 
 static void every_third_refused(struct fake_server *server, const struct fake_request *request,

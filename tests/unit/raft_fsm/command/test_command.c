@@ -214,7 +214,7 @@ TEST(a_later_version_and_a_damaged_header_are_told_apart)
         bytes.data[6] = 0;
         assert_int_equal(decode_copy(buffer_slice(&bytes), NULL), KTH_ERR_FORMAT);
         bytes.data[6] = 1;
-        bytes.data[7] = command_is_write(command_type_peek(buffer_slice(&bytes))) ? 1 : 2;
+        bytes.data[7] = command_is_write(command_type_peek(buffer_slice(&bytes))) ? 1 : 4;
         assert_int_equal(decode_copy(buffer_slice(&bytes), NULL), KTH_ERR_FORMAT);
     }
     buffer_release(&bytes);

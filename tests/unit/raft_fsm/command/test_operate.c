@@ -51,3 +51,35 @@ TEST(a_query_accepts_hidden_contents_with_a_flag_in_its_header)
     assert_true(decoded.accepts_hidden);
     buffer_release(&query);
 }
+
+TEST(only_a_query_can_ask_for_links)
+{
+    struct buffer bytes;
+    struct command decoded;
+    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+    command_encode_query_job_row(&bytes, &(struct query_job_row){.id = {{1}}});
+    query_want_links(&bytes, true);
+    assert_true(golden_equal("command/linked_job_query.hex", buffer_slice(&bytes)));
+    assert_int_equal(command_decode(buffer_slice(&bytes), &decoded, NULL), KTH_OK);
+    assert_false(decoded.accepts_hidden);
+    buffer_clear(&bytes);
+    command_encode_cancel(&bytes, &(struct command_cancel){.id = {{1}}});
+    query_want_links(&bytes, true);
+    assert_false(query_wants_links(buffer_slice(&bytes)));
+    bytes.data[7] = QUERY_WANTS_LINKS;
+    assert_int_equal(command_decode(buffer_slice(&bytes), &decoded, NULL), KTH_ERR_FORMAT);
+    buffer_release(&bytes);
+}
+
+TEST(a_link_can_be_read_but_not_enqueued)
+{
+    const struct job_link link = {.id = {{7}}, .kind = LINK_NEEDS, .resumes = true};
+    uint8_t value[JOB_LINK_BYTES];
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_option_put(&options, JOB_OPTION_LINK, job_link_encode(&link, value));
+    assert_true(golden_equal("command/linked_job_options.hex", buffer_slice(&options)));
+    assert_null(job_options_version_error(buffer_slice(&options), OPTIONS_VERSION_RESULT));
+    assert_non_null(job_options_version_error(buffer_slice(&options), OPTIONS_VERSION_LINKS));
+    buffer_release(&options);
+}
