@@ -47,7 +47,7 @@ const state_of = (at) => (Object.hasOwn(STATES, at.query.state) ? at.query.state
 
 const FAILED = ["discarded", "cancelled"];
 
-// Returns the states that have members to retry. The counts of a finished batch are final, so they do not show retries.
+// Returns the states that have members to retry. The counts of a finished batch can be final, and then do not show retries.
 async function load_failed(one, signal) {
   const found = await Promise.all(FAILED.map((name) => one[name] > 0 && one.ended_at_ms && find_members({batch: one.id, state: name}, 1, {}, signal)));
   return FAILED.filter((name, i) => !found[i] || found[i].jobs.length > 0 || found[i].next);
@@ -114,7 +114,8 @@ function callback_section(one) {
   const job = one.callback;
   if (job) {
     return section("Callback job", table({label: "Callback job", columns: MEMBER_COLUMNS, rows: [job]}), is_callback_withheld(one) &&
-      job.state === "cancelled" && note("The job was cancelled, because the batch failed. Retry it on its page after the members have completed."));
+      job.state === "cancelled" && note(job.link?.resumes ? "The job was stopped, because the batch failed. It resumes when the batch succeeds." :
+        "The job was cancelled, because the batch failed. Retry it on its page after the members have completed."));
   }
   return section("Callback job", el("p", el("b", one.job.worker), " ", quiet(absence_text(one))));
 }
@@ -128,7 +129,8 @@ async function load_callback(one, signal) {
 
 const cancel = (batch) => ask({
   title: "Cancel this batch?", button: "Cancel the batch", is_danger: true,
-  body: "All unfinished members are cancelled, also in nested batches, and workers are asked to cancel the executing ones. " +
+  body: batch.may_reopen ? "The batch stays failed, even if its members are retried. Its stopped jobs and its callback job will not resume." :
+    "All unfinished members are cancelled, also in nested batches, and workers are asked to cancel the executing ones. " +
     "The batch accepts no more jobs, and its callback job will not run. " + CANCELS_DEPENDENTS,
   submit: () => send("POST", ["batches", batch.id, "cancel"], {}),
   said: () => "The batch was cancelled.",
@@ -137,9 +139,14 @@ const cancel = (batch) => ask({
 const remove = (batch) => drop("Delete this batch?", "Delete", "Only the batch record is deleted. Its jobs are not affected.", ["batches", batch.id],
   () => return_to("batches"));
 
-const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: job_state}, {}, batch.ended_at_ms &&
-  "This batch has already finished. Retrying its jobs does not change its outcome" +
-  (is_callback_withheld(batch) && batch.callback?.state === "cancelled" ? ", so retry its callback job after they have completed." : " or enqueue its callback job again."));
+function retry_remark(batch) {
+  const needs_retry = is_callback_withheld(batch) && batch.callback?.state === "cancelled" && !batch.callback.link?.resumes;
+  if (batch.may_reopen) return "The retry reopens this batch." + (batch.callback?.link?.resumes ? " Its callback job resumes when the batch succeeds." : "");
+  return batch.ended_at_ms && "This batch has already finished. Retrying its jobs does not change its outcome" +
+    (needs_retry ? ", so retry its callback job after they have completed." : " or enqueue its callback job again.");
+}
+
+const retry = (batch, job_state) => start_run("retry", {batch: batch.id, state: job_state}, {}, retry_remark(batch));
 
 function buttons(one) {
   const on = one.job && one.job.queue;
@@ -147,7 +154,7 @@ function buttons(one) {
     may_apply("retry") && one.page.failed.map((name) => one[name] > 0 &&
       button(`Retry ${name} jobs…`, () => retry(one, name), {needs: "operate", class: name === "discarded" && "main"})),
     one.state === "open" && button("Close", () => act("The batch was closed.", "POST", ["batches", one.id, "close"]), {needs: "enqueue", on}),
-    !one.ended_at_ms && one.need !== CANCELLED && button("Cancel…", () => cancel(one), {class: "careful", on}),
+    (!one.ended_at_ms || one.may_reopen) && one.need !== CANCELLED && button("Cancel…", () => cancel(one), {class: "careful", on}),
     one.ended_at_ms && button("Delete…", () => remove(one), {class: "careful", on}));
 }
 
@@ -161,7 +168,7 @@ export const batch = {
   },
   view: (at, one) => [
     lead_in(STATUS[one.state], one.need === CANCELLED && " (cancelled)", `. ${count(finished(one))} of ${many(one.members, "job")} finished`,
-      one.ended_at_ms ? ". The counts are final, even if members are retried." :
+      one.may_reopen ? ". The retry of a failed member reopens the batch." : one.ended_at_ms ? ". The counts are final, even if members are retried." :
         awaits_retry(one) ? ". The batch is waiting for its failed members to be retried." : "."),
     progress(one),
     buttons(one),

@@ -1,8 +1,11 @@
-// The jobs that wait for a job, and those that an action on it would cancel too.
+// The jobs that wait for a job, and those that an action on it would cancel or resume too.
 import {count, el, get_known, many, note, quiet, section, short, to} from "./kit.js";
 
-/** @typedef {{id: string, queue: string, task: string, direct: boolean, cancelled_too: boolean}} Dependent */
-/** @typedef {{jobs: Dependent[], hidden: number, whole: boolean}} Dependents `hidden` counts the casualties that the user may not see. */
+/** @typedef {{id: string, queue: string, task: string, direct: boolean, cancelled_too: boolean, follows?: boolean, resumes?: boolean}} Dependent */
+/**
+ * @typedef {{jobs: Dependent[], hidden: number, hidden_stopped?: number, whole: boolean}} Dependents
+ * `hidden` counts the casualties that the user may not see, and `hidden_stopped` counts such jobs that would resume.
+ */
 
 const SHOWN = 10;
 
@@ -36,7 +39,8 @@ export const casualties_remark = (casualties) => (has_casualties(casualties) ? `
 
 /** @param {Dependent[]} jobs @param {number} hidden @param {(job: Dependent) => unknown} name */
 const list = (jobs, hidden, name) => el("ul.plain",
-  jobs.slice(0, SHOWN).map((job) => el("li", {key: job.id}, name(job), " ", quiet(`${short(job.id)} in queue ${job.queue}`))),
+  jobs.slice(0, SHOWN).map((job) => el("li", {key: job.id}, name(job), " ", quiet(`${short(job.id)} in queue ${job.queue}`,
+    job.follows && " · has the same unique key"))),
   jobs.length > SHOWN && el("li", quiet(`and ${count(jobs.length - SHOWN)} more`)),
   hidden > 0 && el("li", quiet(`${many(hidden, "job")} that you may not see`)));
 
@@ -46,8 +50,19 @@ export const casualties_warning = (casualties) => has_casualties(casualties) &&
 
 /** Returns the section of a job's page that lists its direct dependents. @param {Dependents} dependents @param {boolean} has_ended */
 export function dependents_section({jobs, hidden, whole}, has_ended) {
-  const direct = jobs.filter((job) => job.direct);
+  const direct = jobs.filter((job) => job.direct && !job.resumes);
   const casualties = {jobs: jobs.filter((job) => job.cancelled_too), hidden, whole};
   return direct.length + hidden > 0 && section("Dependents", list(direct, hidden, (job) => to(job.task, ["jobs", job.id], null, "lead")),
     has_casualties(casualties) && note(`If this job is ${has_ended ? "deleted" : "cancelled or discarded"}, the cluster cancels ${dependents_text(casualties)}.`));
 }
+
+/** Formats a number such as "3 stopped jobs", or returns "" if a retry resumes none. @param {Dependents} dependents */
+export function stopped_text({jobs, hidden_stopped = 0, whole}) {
+  const total = jobs.filter((job) => job.resumes).length + hidden_stopped;
+  return total > 0 ? (whole ? "" : "at least ") + many(total, "stopped job") : "";
+}
+
+/** Returns the section of a failed job's page that lists the jobs that its retry resumes. @param {Dependents} dependents */
+export const stopped_section = (dependents) => stopped_text(dependents) !== "" && section("Stopped jobs",
+  list(dependents.jobs.filter((job) => job.resumes), dependents.hidden_stopped ?? 0, (job) => to(job.task, ["jobs", job.id], null, "lead")),
+  note(`A retry of this job resumes ${stopped_text(dependents)}. To keep one from running, cancel it first.`));

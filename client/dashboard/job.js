@@ -2,7 +2,8 @@
 import {act, ask, bar, button, complain, count, create_job, drop, el, facts, get, get_known, go, headline, lead_in, many, may, note, now, quiet,
   read_figure, report, return_to, say, section, send, sign, site, span, table, to, until, when} from "./kit.js";
 import {last, parts, sum} from "./chart.js";
-import {casualties_warning, dependents_section, dependents_text, has_casualties, load_casualties, load_dependents} from "./dependents.js";
+import {casualties_warning, dependents_section, dependents_text, has_casualties, load_casualties, load_dependents, stopped_section,
+  stopped_text} from "./dependents.js";
 import {copy_button} from "./enqueue.js";
 import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
@@ -22,13 +23,14 @@ const ENDED = ["completed", "cancelled", "discarded"];
 export const is_held = (queue) => site.queues.some(({name, paused}) => name === queue && paused);
 
 // Shows why a job or a queue's oldest job waits. Omits the causes that the job's state already explains.
-export function cause_box({cause, message, job, until_at_ms}) {
+export function cause_box({cause, message, job, batch, until_at_ms}) {
   if (!cause || ["scheduled", "backoff"].includes(cause)) return null;
   const kind = ["no_worker", "unknown_task", "disk_full", "crashes", "lost_worker"].includes(cause) ? "warning" : "info";
   return el("div", {key: "cause", class: "problem " + kind}, sign(kind),
     el("p.words", message, cause.endsWith("_rate") && until_at_ms > now() + 1000 && ` The next job can start in ${until(until_at_ms)}.`,
       cause === "lost_worker" && until_at_ms > now() && ` The lease expires in ${until(until_at_ms)}.`),
-    job && cause !== "dependency" && to("View that job", ["jobs", job], null, "button"));
+    job && cause !== "dependency" && to("View that job", ["jobs", job], null, "button"),
+    batch && to("View the batch", ["batches", batch], null, "button"));
 }
 
 // Formats the number of attempts. The API counts only finished attempts, so this adds the one in progress.
@@ -41,7 +43,8 @@ const progress_of = ({state, progress}) => state === "executing" && progress && 
 // Returns the link to a job and its progress. They share a line, so that the first report does not change the height of a row.
 export const job_title = (job, after = progress_of(job)) => el("span.job-title", to(job.task ?? job.worker, ["jobs", job.id], null, "lead"), after);
 
-const awaits_job = (job) => job.waiting.cause === "dependency";
+const awaits_job = (job) => ["dependency", "unique_key"].includes(job.waiting.cause);
+const is_stopped = (job) => Boolean(job.link?.resumes);
 
 // Returns the sentence that follows any statement about a job's start.
 const pause_note = (job) => (job.is_paused ? ` Queue ${job.queue} is paused, so the job cannot start until the queue is resumed.` : "");
@@ -51,6 +54,7 @@ function next(job) {
   const due = job.available_at_ms || job.scheduled_at_ms;
   const soon = "in " + until(due);
   if (job.is_paused && job.state === "scheduled" && !awaits_job(job)) return ["Scheduled. Due ", soon, ", at ", when(due), "."];
+  if (job.waiting.cause === "unique_key") return "Scheduled. Waiting for another job with its unique key.";
   switch (job.state) {
   case "scheduled": return awaits_job(job) && job.after ? `Scheduled to run after its ${many(job.after.length, "dependency completes", "dependencies complete")}.` :
     ["Scheduled to run ", soon, ", at ", when(due), "."];
@@ -144,7 +148,7 @@ function change(job) {
       {name: "priority", label: "Priority", value: String(job.priority), hint: "Jobs with a higher priority run first"},
       {name: "queue", label: "Queue", value: job.queue},
       {name: "wait", label: "Run in", terms: ["schedule_in_ms"],
-        hint: awaits_job(job) ? "For example 10 min. The job also waits for its dependencies" : "For example 10 min, or 0 s. Leave empty to keep the current time"},
+        hint: awaits_job(job) ? "For example 10 min. The job still waits for other jobs" : "For example 10 min, or 0 s. Leave empty to keep the current time"},
     ],
     async submit(values) {
       const body = {};
@@ -181,11 +185,16 @@ async function cancel(job) {
   }
 }
 
+const give_up = (job) => ask({title: "Give up this job?", button: "Give up the job", is_danger: true,
+  body: "The job stays cancelled, and will not resume when its cause is retried.",
+  submit: () => send("POST", ["jobs", job.id, "cancel"], {}), said: () => "The job was given up."});
+
 // A dependent that waits for the retry of a job is cancelled if that job is deleted.
 async function remove(job) {
   const casualties = await load_casualties([job]);
+  const stopped = stopped_text(job.dependents);
   drop("Delete this job?", "Delete", () => [el("p", "Its arguments, result and errors are deleted permanently. " + FREES_KEYS),
-    casualties_warning(casualties)], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
+    casualties_warning(casualties), stopped && el("p", `This also gives up ${stopped}.`)], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
 }
 
 function buttons(job) {
@@ -194,7 +203,8 @@ function buttons(job) {
   const has_ended = ENDED.includes(job.state);
   return bar(
     ["retryable", "cancelled", "discarded"].includes(job.state) &&
-      operate("Retry now", () => act("The job was queued for a retry." + pause_note(job), "POST", ["jobs", job.id, "retry"]), "main"),
+      operate("Retry now", () => act("The job was queued for a retry." + pause_note(job), "POST", ["jobs", job.id, "retry"]), !is_stopped(job) && "main"),
+    is_stopped(job) && operate("Cancel…", () => give_up(job)),
     job.state === "scheduled" && !awaits_job(job) && put("Run now", () => act("The job is now due." + pause_note(job), "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
     has_ended && operate("Run a copy", () => rerun(job)),
     job.state === "executing" && !job.cancel_requested && operate("Request cancellation", () => cancel(job).catch(complain)),
@@ -207,6 +217,14 @@ function buttons(job) {
 
 // The API reports the reason for a snooze as the note of the job's progress.
 const is_snoozed = (job) => job.state !== "executing" && job.progress?.percent === 0 && job.history.some(({event}) => event === "snoozed");
+
+// Returns the fact that names the job or batch that this job waits for, or that has stopped or replaced it.
+function link_fact({state, link}) {
+  const id = link?.job ?? link?.batch;
+  if (!id) return null;
+  const label = link.kind === "replaced" ? "Replaced by" : state === "cancelled" ? "Stopped by" : "Waits for";
+  return [label, [link.batch && "Batch ", to(id, [link.batch ? "batches" : "jobs", id], null, "id")]];
+}
 
 function about(job) {
   return facts([
@@ -222,6 +240,7 @@ function about(job) {
     job.tags.length > 0 && ["Tags", job.tags.map((tag) => to(tag, ["jobs"], {state: job.state, tag}, "tag")).flatMap((one) => [one, " "])],
     job.unique_key !== undefined && ["Unique key", job.unique_key],
     job.batch && ["Batch", to(job.batch, ["batches", job.batch], null, "id")],
+    link_fact(job),
     job.rerun_of && ["Copy of", to(job.rerun_of, ["jobs", job.rerun_of], null, "id")],
     job.task_id && [FRAMEWORKS[job.framework] + " id", el("span.id", job.task_id)],
     ["Id", el("span.id", job.id)],
@@ -229,7 +248,7 @@ function about(job) {
 }
 
 function shell(job) {
-  const verb = {scheduled: "cancel", available: "cancel", retryable: "retry", cancelled: "retry", discarded: "retry"}[job.state];
+  const verb = is_stopped(job) ? "cancel" : {scheduled: "cancel", available: "cancel", retryable: "retry", cancelled: "retry", discarded: "retry"}[job.state];
   const header = job.contents_hidden ? "-H 'Kathikon-Accept-Hidden: true' " : "";
   const lines = [`kathikon show ${job.id}`, `curl ${header}${location.origin}/v1/jobs/${job.id}`];
   if (verb) lines.push(`kathikon ${verb} ${job.id}`, `curl -X POST ${location.origin}/v1/jobs/${job.id}/${verb}`);
@@ -246,7 +265,7 @@ export default {
   async load(at, signal) {
     const job = await get(["jobs", at.path[1]], {payloads: "text"}, signal);
     if (job.state === "executing" && may("monitor", "*")) job.by = await find_worker(job.session, signal);
-    job.waiting = ENDED.includes(job.state) ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
+    job.waiting = ENDED.includes(job.state) && !job.link ? {} : await get_cause(["jobs", job.id, "cause"], null, signal);
     const [queue, dependents] = await Promise.all([get_known(["queues", job.queue], signal), load_dependents(job.id, signal)]);
     Object.assign(job, {dependents, is_paused: Boolean(queue?.paused)});
     if (queue && job.meta_text?.startsWith('{"sqs":{')) job.visibility_ms = visibility_ms(queue);
@@ -266,8 +285,10 @@ export default {
         el("progress", {max: 100, value: job.progress.percent, "aria-label": "Progress"}),
         note(`${count(job.progress.percent)}% `, job.progress.note)),
       buttons(job),
+      is_stopped(job) && ["dependency", "batch"].includes(job.link.kind) &&
+        note(`Retry now runs this job although its ${job.link.kind} has failed.`),
       errors(job),
-      upstream(job), dependents_section(job.dependents, ENDED.includes(job.state)),
+      upstream(job), dependents_section(job.dependents, ENDED.includes(job.state)), stopped_section(job.dependents),
       about(job),
       args_section(job), result_section(job), payload(job, "checkpoint", "Checkpoint"), payload(job, "meta", "Meta"),
       history(job), shell(job),

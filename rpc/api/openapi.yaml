@@ -575,7 +575,7 @@ paths:
     get:
       operationId: showCause
       tags: [jobs]
-      summary: Explain why a job waits
+      summary: Explain why a job waits, or what stopped or replaced it
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -594,7 +594,7 @@ paths:
       operationId: listDependents
       tags: [jobs]
       summary: List the jobs that wait for a job
-      description: The direct dependents come first, followed by the other jobs that the job's failure would cancel.
+      description: The direct dependents come first, followed by the other jobs that the job's failure would cancel or its retry would resume.
       parameters:
         - {$ref: '#/components/parameters/Stale'}
         - {$ref: '#/components/parameters/Timeout'}
@@ -620,7 +620,10 @@ paths:
                         task: {type: string}
                         direct: {type: boolean}
                         cancelled_too: {type: boolean, description: 'Whether this job is cancelled if the job in the path fails, or is deleted after its failure'}
+                        follows: {type: boolean, description: 'True if this job waits because of its unique key. Such a job has `cancelled_too` only if it was replaced'}
+                        resumes: {type: boolean, description: True if this job is stopped and resumes when the job in the path is retried}
                   hidden: {type: integer, format: int32, description: The number of jobs in other queues that are cancelled too}
+                  hidden_stopped: {type: integer, format: int32, description: 'The number of jobs in other queues that would resume, unless it is 0'}
                   whole: {type: boolean, description: 'False if the search has stopped after 1,000 dependencies'}
               example: {jobs: [], hidden: 0, whole: true}
         default: {$ref: '#/components/responses/Problem'}
@@ -718,7 +721,7 @@ paths:
       summary: Cancel a job
       description: |
         A job that is not running is cancelled immediately. For a running job, the response is 409 `executing` unless you set
-        `request`. With `request`, the worker is asked to stop, but may still finish the job.
+        `request`. With `request`, the worker is asked to stop, but may still finish the job. A stopped job is given up, so it does not resume.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -2074,7 +2077,8 @@ paths:
       summary: Cancel a batch
       description: |
         The batch stops accepting jobs and fails, and its callback job is not created. Unfinished members are cancelled, and the
-        workers of running members are asked to stop. Nested batches are cancelled too.
+        workers of running members are asked to stop. Nested batches are cancelled too. A failed batch with `may_reopen` becomes final,
+        and its stopped jobs are given up.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody: {$ref: '#/components/requestBodies/Nothing'}
       responses:
@@ -3035,7 +3039,7 @@ components:
       type: object
       additionalProperties: false
       description: |
-        Has only `queue` if nothing waits. Only the leader knows the workers' queues, so a stale read reports `ready` for a job that
+        Has only `queue` if nothing waits and the job has no `link`. Only the leader knows the workers' queues, so a stale read reports `ready` for a job that
         waits for a worker.
       required: [queue]
       properties:
@@ -3044,7 +3048,8 @@ components:
         message: {type: string, description: The cause as a sentence}
         dead_letter: {type: boolean, description: 'With `no_worker`, true if the job is a dead letter'}
         until_at_ms: {type: integer, format: int64, description: 'When the delay ends, the rate limit allows a start, or a lost worker''s lease expires'}
-        job: {$ref: '#/components/schemas/Id', description: 'The job that must finish first or, with `unknown_tasks`, the job that waits'}
+        job: {$ref: '#/components/schemas/Id', description: 'The job that must finish first, the job that has stopped or replaced this one or, with `unknown_tasks`, the job that waits'}
+        batch: {$ref: '#/components/schemas/Id', description: The failed batch that has stopped this callback job}
     Group:
       description: A group with the rules of its first job
       allOf: [{$ref: '#/components/schemas/GroupRules'}]
@@ -3195,6 +3200,18 @@ components:
               pid: {type: integer, format: int64}
         errors_dropped: {type: integer, format: int64, description: The number of earlier errors that are no longer retained}
         moved_from: {type: string, description: The queue from which a dead-letter rule moved the job}
+        link:
+          type: object
+          additionalProperties: false
+          description: |
+            The job that a scheduled job waits for because of its unique key, or the job or batch that has stopped or replaced a
+            cancelled job. The id is omitted if you may not see that job, and can be omitted if the job was removed.
+          required: [kind, resumes]
+          properties:
+            kind: {type: string, enum: [dependency, batch, duplicate, restart, replaced, displaced]}
+            job: {$ref: '#/components/schemas/Id'}
+            batch: {$ref: '#/components/schemas/Id'}
+            resumes: {type: boolean, description: True if the job is stopped and resumes when its cause is retried}
         task: {type: string, description: 'The task name in an SQS message from Celery, Laravel or Active Job'}
     JobRow: {$ref: '#/components/schemas/JobFacts', unevaluatedProperties: false}
     JobFound:
@@ -3683,6 +3700,7 @@ components:
         opened_at_ms: {$ref: '#/components/schemas/Time'}
         closed_at_ms: {$ref: '#/components/schemas/Time'}
         ended_at_ms: {$ref: '#/components/schemas/Time'}
+        may_reopen: {type: boolean, description: 'True if the batch has failed and the retry of a member reopens it. Only `GET /v1/batches/{id}` returns this key'}
         when: {type: string, enum: [ended, succeeded, failed]}
         job_id: {$ref: '#/components/schemas/Id', description: 'The id of the callback job, which may not have been created yet'}
         job: {$ref: '#/components/schemas/LaterJob'}

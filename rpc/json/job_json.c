@@ -3,6 +3,7 @@
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/command/types/schedule_commands.h"
+#include "rpc/client/values/cause_text.h"
 #include "rpc/client/values/job_match.h"
 #include "rpc/client/values/payload.h"
 #include "rpc/json/frameworks/envelope.h"
@@ -124,6 +125,19 @@ static void put_moved_from(struct json_out *out, const struct kth_job *job)
     }
 }
 
+void job_link_json(struct json_out *out, const struct kth_job *job)
+{
+    struct job_link link;
+    if (!job_link_find(slice_from(job->options), &link)) return;
+    json_add_object(out, "link");
+    json_add_text(out, "kind", slice_text(link_kind_name(link.kind)));
+    if (!kth_id_is_zero(&link.id)) {
+        json_add_id(out, link.kind == LINK_BATCH ? "batch" : "job", &link.id);
+    }
+    json_add_bool(out, "resumes", link.resumes);
+    json_close_object(out);
+}
+
 static void put_found(struct json_out *out, const struct kth_job *job)
 {
     const struct slice args = slice_from(job->args);
@@ -150,6 +164,7 @@ bool job_json(struct json_out *out, const struct kth_job *job, struct job_json_f
     json_add_bool(out, "cancel_requested", job->cancel_requested);
     put_times(out, job);
     put_moved_from(out, job);
+    if (form.export == NULL) job_link_json(out, job);
     put_work(out, job);
     if (kth_job_rerun_of(job, &rerun_of)) {
         json_add_id(out, "rerun_of", &rerun_of);

@@ -36,4 +36,7 @@ bool claimed_json(struct json_out *out, const struct claimed_job *job, bool text
 bool later_job_json(struct json_out *out, struct slice job, struct job_json_form form,
                     struct buffer *unpacked);
 
+/* Adds the key `link` if @job waits or has ended because of another job. */
+void job_link_json(struct json_out *out, const struct kth_job *job);
+
 #endif

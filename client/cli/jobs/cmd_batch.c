@@ -208,7 +208,8 @@ const struct cli_command command_batch_cancel = {
     "batch cancel", "ID...",
     "cancel a batch and its jobs\n"
     "The callback job is not created. Workers are asked to stop the batch's running jobs. Nested\n"
-    "batches are cancelled too.\n",
+    "batches are cancelled too. Cancelling a failed batch gives up its stopped jobs, and keeps a\n"
+    "retry from reopening it.\n",
     NULL, cancel_run};
 
 static int delete_one(struct cli *cli, const struct kth_id *id)

@@ -15,7 +15,9 @@ static void fetch(struct kth_client *client, const struct kth_job *job,
                                const char *message))
 {
     struct call call;
-    if (job->state >= KTH_JOB_COMPLETED) return;
+    struct job_link link;
+    bool has_link = job_link_find(slice_of(job->options.data, job->options.size), &link);
+    if (job->state >= KTH_JOB_COMPLETED && !has_link) return;
     client_query(client, &call);
     command_encode_query_cause(&call.command, &(struct query_cause){.id = job->id});
     if (client_request(client, &call) == KTH_OK) {
@@ -30,15 +32,24 @@ static void fetch(struct kth_client *client, const struct kth_job *job,
     call_release(&call);
 }
 
+/* Returns the label for the job or batch that @row names. */
+static const char *label_of(const struct cause_row *row)
+{
+    if (row->cause == CAUSE_STOPPED || row->cause == CAUSE_GIVEN_UP) return "stopped by";
+    bool is_replaced = row->cause == CAUSE_REPLACED ||
+                       (row->cause == CAUSE_UNIQUE_KEY && row->count == LINK_REPLACED);
+    return is_replaced ? "replaced by" : "waits for";
+}
+
 static void print(const struct kth_job *job, const struct cause_row *row, const char *message)
 {
     char *text = sanitize_copy(message);
-    (void)printf("%-14s%s\n", "waiting", text);
+    (void)printf("%-14s%s\n", job->state == KTH_JOB_CANCELLED ? "reason" : "waiting", text);
     free(text);
     if (!kth_id_is_zero(&row->job)) {
         char id[KTH_ID_TEXT_SIZE];
         kth_id_format(&row->job, id);
-        (void)printf("%-14sjob %s\n", "waits for", id);
+        (void)printf("%-14s%s %s\n", label_of(row), cause_names_batch(row) ? "batch" : "job", id);
     }
     if (row->until_ms != 0) {
         char at[TIME_TEXT_SIZE];
@@ -91,5 +102,5 @@ static void put_group_block(struct kth_client *client, const struct kth_job *job
 void job_cause_put(struct kth_client *client, const struct kth_job *job)
 {
     put_group_block(client, job);
-    fetch(client, job, put);
+    if (job->state < KTH_JOB_COMPLETED) fetch(client, job, put);
 }

@@ -102,11 +102,21 @@ enum kth_status dependents_result_decode(struct slice body, struct dependents_re
 /* QUERY_DOWNSTREAM lists the jobs that wait for a job, followed by the other jobs that the job's
  * failure would cancel. The result is a u16 count, the rows, a u16 count of the jobs in hidden
  * queues that would be cancelled, and a u8 that is 1 if the search has stopped after
- * DOWNSTREAM_EDGES_MAX dependencies. */
+ * DOWNSTREAM_EDGES_MAX dependencies.
+ *
+ * With QUERY_WANTS_LINKS, the query also lists followers and stopped jobs. Each row then ends with a u8
+ * enum downstream_tie, and the result with a u16 count of the jobs in hidden queues that would resume. */
 struct query_downstream {
     struct kth_id id;
+    uint8_t version; /* Set by the decoder. See LINKS_TABLE. */
 };
 #define FIELDS_query_downstream(F) F(id, id)
+
+enum downstream_tie : uint8_t {
+    DOWNSTREAM_DEPENDS = 0,
+    DOWNSTREAM_FOLLOWS = 1, /* The job waits because of its unique key. */
+    DOWNSTREAM_RESUMES = 2, /* The job is stopped, and a retry of the queried job resumes it. */
+};
 
 struct downstream_row {
     struct kth_id id;

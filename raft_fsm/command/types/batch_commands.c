@@ -194,7 +194,7 @@ void batch_row_encode(struct buffer *to, const struct batch_row *it)
 
 bool batch_row_next(struct reader *from, struct batch_row *row_out)
 {
-    struct batch_row row, *it = &row;
+    struct batch_row row = {.may_reopen = false}, *it = &row;
     const char *why = NULL;
     FIELDS_batch_row(GET_FIELD);
     if (row.when > BATCH_WHEN_FAILED) return false;

@@ -209,6 +209,7 @@ struct batch_row {
     struct batch_failure failed[KTH_BATCH_FAILED_MAX]; /* The latest failures, oldest first. */
     struct slice note;
     struct slice job; /* The callback job template. Lists of batches omit its args. */
+    bool may_reopen;  /* Not part of the encoded row; see QUERY_BATCH below. */
 };
 /* In an encoded row, these fields are followed by the failed members, the description and the
  * callback job. */
@@ -219,7 +220,8 @@ struct batch_row {
 
 /* The batch results have these bodies:
  *
- * - BATCH_OPEN, BATCH_CLOSE and QUERY_BATCH: one row.
+ * - BATCH_OPEN, BATCH_CLOSE and QUERY_BATCH: one row. With QUERY_WANTS_LINKS, a u8 follows that is 1
+ *   if the batch has failed and may reopen.
  * - QUERY_BATCHES: a u16 count, the rows (newest first) and a slice16 cursor.
  * - BATCH_CANCEL: one row and a slice16 cursor.
  * - BATCH_DELETE: no body.

@@ -17,7 +17,9 @@ static bool put_cause(struct json_out *out, struct reader *reader)
     }
     if (row.cause == CAUSE_NO_WORKER && row.count > 0) json_add_bool(out, "dead_letter", true);
     if (row.until_ms != 0) json_add_u64(out, "until_at_ms", row.until_ms);
-    if (!kth_id_is_zero(&row.job)) json_add_id(out, "job", &row.job);
+    if (!kth_id_is_zero(&row.job)) {
+        json_add_id(out, cause_names_batch(&row) ? "batch" : "job", &row.job);
+    }
     json_close_object(out);
     return true;
 }

@@ -13,4 +13,7 @@ const char *cause_name(uint8_t cause);
  * treat it as untrusted text. */
 const char *cause_text(const struct cause_row *row, char text[CAUSE_TEXT_SIZE]);
 
+/* Returns the name that users see for the kind of a link. */
+const char *link_kind_name(enum link_kind kind);
+
 #endif

@@ -209,6 +209,7 @@ class FormsTest(own_cluster.OwnClusterTest):
         self.save()
         self.until_message("The job and 3 dependent jobs were cancelled.")
         self.assertEqual(self.counts(), {"cancelled": 4, "available": 1})
+        self.until_text("A retry of this job resumes 3 stopped jobs.")
 
     def test_a_cancel_counts_the_dependents_of_other_teams_even_if_this_node_lags(self):
         root = self.enqueue()

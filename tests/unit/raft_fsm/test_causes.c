@@ -93,7 +93,7 @@ static struct cause_row answer(const struct fsm_visibility *visible)
 
 static struct cause_row why(uint64_t n)
 {
-    command_encode_query_cause(fx_query(fx), &(struct query_cause){fx_id(n)});
+    command_encode_query_cause(fx_query(fx), &(struct query_cause){.id = fx_id(n)});
     return answer(NULL);
 }
 

@@ -153,7 +153,7 @@ static struct cause_row read_cause(bool is_list)
 /* Checks the cause of job 2, and that the queue names the job's task only if it has no worker. */
 static void expect_cause(enum cause cause)
 {
-    command_encode_query_cause(fx_query(fx), &(struct query_cause){fx_id(2)});
+    command_encode_query_cause(fx_query(fx), &(struct query_cause){.id = fx_id(2)});
     assert_int_equal(read_cause(false).cause, cause);
     command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
     const struct cause_row row = read_cause(true);
@@ -194,7 +194,7 @@ TEST(a_requeued_job_says_whether_another_worker_has_its_task)
     for (uint32_t last = 1; last <= 2; last++) {
         assert_int_equal(declare(2, 1, last), KTH_OK);
         expect_cause(CAUSE_UNKNOWN_TASK);
-        command_encode_query_cause(fx_query(fx), &(struct query_cause){fx_id(2)});
+        command_encode_query_cause(fx_query(fx), &(struct query_cause){.id = fx_id(2)});
         assert_int_equal(read_cause(false).count, last);
         command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
         assert_int_equal(read_cause(true).count, last);

@@ -138,9 +138,11 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
     case QUERY_SEARCH:
     case QUERY_ERROR_TYPES:
     case QUERY_ERRORS: command_encode_search(to, type, &search); return true;
-    case QUERY_CAUSE: command_encode_query_cause(to, &(struct query_cause){job.id}); return true;
+    case QUERY_CAUSE:
+        command_encode_query_cause(to, &(struct query_cause){.id = job.id});
+        return true;
     case QUERY_DOWNSTREAM:
-        command_encode_query_downstream(to, &(struct query_downstream){job.id});
+        command_encode_query_downstream(to, &(struct query_downstream){.id = job.id});
         return true;
     case QUERY_CAUSES:
         command_encode_query_causes(to, &(struct query_causes){.limit = 9, .queue = name});
@@ -370,7 +372,9 @@ TEST(a_link_is_shown_on_request_and_names_only_a_visible_job)
         struct buffer *to = fx_query(fx);
         switch (linked[i]) {
         case QUERY_SEARCH: command_encode_search(to, QUERY_SEARCH, &search); break;
-        case QUERY_FIND: command_encode_query_find(to, &(struct query_find){.search = search}); break;
+        case QUERY_FIND:
+            command_encode_query_find(to, &(struct query_find){.search = search});
+            break;
         case QUERY_JOBS: command_encode_query_jobs(to, &jobs); break;
         default: (void)ask_for_one(to, linked[i], 71, search.queue);
         }
@@ -379,6 +383,23 @@ TEST(a_link_is_shown_on_request_and_names_only_a_visible_job)
         query_want_links(to, true);
         assert_true(shows_link(fx, NULL, fx_id(70)));
         assert_true(shows_link(fx, &as, (struct kth_id){{0}}));
+    }
+}
+
+TEST(a_cause_and_the_dependents_show_links_only_on_request_and_name_only_visible_jobs)
+{
+    struct fixture *fx = *state;
+    const struct limited as = seer(COMMAND_VERB_INSPECT);
+    const struct kth_id secret = fx_id(70);
+    stop_chain(fx);
+    for (int i = 0; i < 2; i++) {
+        (void)ask_for_one(fx_query(fx), i == 0 ? QUERY_CAUSE : QUERY_DOWNSTREAM, i == 0 ? 71 : OPEN,
+                          slice_of(NULL, 0));
+        assert_false(has(ask(fx, NULL), secret.bytes, KTH_ID_BYTES));
+        query_want_links(&fx->query, true);
+        assert_true(has(ask(fx, NULL), secret.bytes, KTH_ID_BYTES));
+        assert_false(has(ask(fx, &as), secret.bytes, KTH_ID_BYTES));
+        assert_false(has(ask(fx, &as), "secret", 6));
     }
 }
 

@@ -41,6 +41,29 @@ class TeamsTest(ApiTest):
         whole = good(self.people.send("GET", f"/v1/jobs/{root}/dependents"))
         self.assertEqual((len(whole["jobs"]), whole["hidden"]), (3, 0))
 
+    def test_a_retry_resumes_the_jobs_of_other_teams_without_naming_them(self):
+        def enqueue(queue, **options):
+            return good(self.people.send("POST", "/v1/jobs", {"worker": "w", "queue": queue, **options}))["id"]
+
+        def ask(user, method, path):
+            return good(send(method, "/v1/jobs/" + path, None, user))
+
+        lime, plum = self.user("lime", "manage:lime"), self.user("plum", "manage:plum")
+        root = enqueue("lime")
+        middle = enqueue("plum", after=[root])
+        last = enqueue("lime", after=[middle])
+        ask(lime, "POST", root + "/cancel")
+        self.assertEqual(ask(lime, "GET", root + "/dependents"), {"hidden": 0, "hidden_stopped": 1, "whole": True, "jobs": [
+            {"id": last, "queue": "lime", "task": "w", "direct": False, "cancelled_too": False, "resumes": True}]})
+        for user, job, cause in (plum, middle, root), (lime, last, middle):
+            self.assertEqual(good(self.people.send("GET", f"/v1/jobs/{job}"))["link"], {"kind": "dependency", "job": cause, "resumes": True})
+            self.assertEqual(good(self.people.send("GET", f"/v1/jobs/{job}/cause"))["job"], cause)
+            self.assertEqual(ask(user, "GET", job)["link"], {"kind": "dependency", "resumes": True})
+            explanation = ask(user, "GET", job + "/cause")
+            self.assertEqual((explanation["cause"], sorted(explanation)), ("stopped", ["cause", "message", "queue"]))
+        self.assertNotRegex(str(ask(lime, "POST", root + "/retry")), f"plum|{middle}")
+        self.assertEqual([ask(user, "GET", job)["state"] for user, job in ((plum, middle), (lime, last))], ["scheduled"] * 2)
+
     def test_a_redrive_returns_only_the_dead_letters_of_queues_that_the_user_may_enqueue_to(self):
         def admin(method, path, body=None):
             return good(self.people.send(method, "/v1/" + path, body))
