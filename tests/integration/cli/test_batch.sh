@@ -41,29 +41,6 @@ job=$("$kathikon" --json batch show "$batch" | jq -r .job)
 expect_text "$scratch/out" '1501 jobs are missing'
 passed 'a batch takes its members in pieces and makes its job when they have ended'
 
-# ---- links ----
-shows() { # ID TEXT
-  "$kathikon" show "$1" >"$scratch/out" || fail "show $1"
-  expect_text "$scratch/out" "$2"
-}
-batch=$("$kathikon" batch open --then report --queue links) || fail 'batch open'
-holder=$("$kathikon" enqueue page --queue links --unique key) || fail 'enqueue the holder'
-member=$("$kathikon" enqueue page --queue links --unique key --batch "$batch") || fail 'enqueue the member'
-shows "$member" "waits for     job $holder"
-newer=$("$kathikon" enqueue page --queue links --unique key --replace) || fail 'enqueue --replace'
-shows "$holder" "replaced by   job $newer"
-"$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
-"$kathikon" cancel "$member" >"$scratch/out" 2>&1 || fail 'cancel the member'
-[ "$(cat "$scratch/out")" = cancelled ] || fail "a cancel printed $(cat "$scratch/out")"
-job=$("$kathikon" --json batch show "$batch" | jq -r .job)
-shows "$job" "stopped by    batch $batch"
-[ "$("$kathikon" --json show "$job" | jq -c .link)" = '{"kind":"batch","batch":"'"$batch"'","resumes":true}' ] || fail 'the link in JSON'
-"$kathikon" cancel "$job" >"$scratch/out" 2>&1 || fail 'cancel a stopped job'
-expect_text "$scratch/out" 'given up'
-shows "$job" 'will not resume'
-"$kathikon" batch cancel "$batch" >/dev/null || fail 'cancel a failed batch'
-passed 'show names what a job waits for, and what has stopped or replaced it'
-
 # ---- from inside: each page that is fetched finds another one, though the batch is closed ----
 batch=$("$kathikon" batch open --then index --queue ends) || fail 'batch open'
 "$kathikon" enqueue fetch --batch "$batch" --args 3 --queue web >/dev/null || fail 'enqueue'
@@ -223,3 +200,26 @@ done
 pages 1 2 3 | fill holder >/dev/null && fail 'a closed batch has accepted another line'
 unique_pages outside inside extra | fill holder >/dev/null && fail 'a closed batch has accepted another key'
 passed 'a refill skips a duplicate that the first attempt has skipped'
+
+# ---- links ----
+shows() { # ID TEXT
+  "$kathikon" show "$1" >"$scratch/out" || fail "show $1"
+  expect_text "$scratch/out" "$2"
+}
+batch=$("$kathikon" batch open --then report --queue links) || fail 'batch open'
+holder=$("$kathikon" enqueue page --queue links --unique key) || fail 'enqueue the holder'
+member=$("$kathikon" enqueue page --queue links --unique key --batch "$batch") || fail 'enqueue the member'
+shows "$member" "waits for     job $holder"
+newer=$("$kathikon" enqueue page --queue links --unique key --replace) || fail 'enqueue --replace'
+shows "$holder" "replaced by   job $newer"
+"$kathikon" batch close "$batch" >/dev/null || fail 'batch close'
+"$kathikon" cancel "$member" >"$scratch/out" 2>&1 || fail 'cancel the member'
+[ "$(cat "$scratch/out")" = cancelled ] || fail "a cancel printed $(cat "$scratch/out")"
+job=$("$kathikon" --json batch show "$batch" | jq -r .job)
+shows "$job" "stopped by    batch $batch"
+[ "$("$kathikon" --json show "$job" | jq -c .link)" = '{"kind":"batch","batch":"'"$batch"'","resumes":true}' ] || fail 'the link in JSON'
+"$kathikon" cancel "$job" >"$scratch/out" 2>&1 || fail 'cancel a stopped job'
+expect_text "$scratch/out" 'given up'
+shows "$job" 'will not resume'
+"$kathikon" batch cancel "$batch" >/dev/null || fail 'cancel a failed batch'
+passed 'show names what a job waits for, and what has stopped or replaced it'
