@@ -186,18 +186,19 @@ def rate_limits_hold(history):
 
 
 def unique_keys_have_one_holder(history):
+    """A job with `replace` may wait behind a holder that has started, so it takes the key only at its claim."""
     holders, used = {}, set()
     for event, id, job in replay(history):
         key = job.get("unique_key")
-        if key and event["event"] == "enqueued":
-            if key in holders:
-                yield f"{id} was stored while {holders[key]} held the key {key}"
+        used.add(key)
+        if key and event["event"] == ("claimed" if job.get("unique_replace") else "enqueued"):
+            if holders.get(key, id) != id:
+                yield f"{id} was {event['event']} while {holders[key]} held the key {key}"
             holders[key] = id
-            used.add(key)
         if holders.get(key) == id and (event["to"] in FINISHED or event["to"] == "executing" and job.get("unique_until") == "start"):
             del holders[key]
     for id, job in history.jobs.items():
-        if job["outcome"] == "duplicate" and job.get("unique_key") not in used:
+        if job["outcome"] == "duplicate" and job.get("unique_key") not in used - {None}:
             yield f"{id} was reported as a duplicate, but no job held its key"
 
 

@@ -138,6 +138,7 @@ def bulk_actions(user):
     user.note(jobs[::groups], may_end=["cancelled"], is_deleted=True)
     api.cli("group", "cancel", queue, jobs[0]["group"])
     api.act_on("delete", {"queue": queue, "state": "cancelled"})
+    api.cli("queues", "pause", queue)
     api.cli("group", "move", queue, jobs[1]["group"], "work")
     api.act_on("change", {"queue": queue, "state": "available"}, queue="bulk")
 

@@ -193,7 +193,9 @@ quietly kathikon work --queue mixed --max-jobs 3 --exec 'xargs >>ran'
 [ "$(xargs <ran)" = 'first cancel run' ] || fail "the group ran in the order $(xargs <ran)"
 passed 'a cleanup that was cancelled first does not overtake its group after a retry'
 
-charge=$(kathikon enqueue pay --queue charges --unique k) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
+# The retry of a schedule's job is rejected while another job holds its key.
+quietly kathikon cron set charge '0 0 29 2 *' --worker pay --queue charges --unique k
+charge=$(kathikon cron run charge) && ship=$(kathikon enqueue pay --queue ships --after "$charge")
 { kathikon cancel "$charge" && kathikon enqueue pay --queue charges --unique k; } >/dev/null || fail 'cancel'
 post retry "{\"jobs\": [{\"id\": \"$charge\"}, {\"id\": \"$ship\"}]}" >/dev/null || fail 'retry'
 retry_where '{"state": "cancelled", "worker": "pay"}' >/dev/null || fail 'retry by filter'

@@ -5,18 +5,21 @@
 cd "$scratch" || exit 1
 start_node node
 
-id() { printf '%032d\n' "$@"; }
+# Job 2 is a schedule's job, whose retry is rejected while another job holds its key.
+quietly "$kathikon" cron set second '0 0 29 2 *' --worker w --group a --group-ordered --unique taken
+second=$("$kathikon" cron run second) || fail 'cron run'
+
+id() { printf '%032d\n' "$@" | sed "s/^0*2\$/$second/"; }
 job() { # NUMBER [JSON_MEMBERS]
   printf '{"id":"%032d","worker":"w"%s}\n' "$1" "${2:+,$2}"
 }
 after() { echo "\"after\":[\"$(id "$1")\"]"; }
 group() { echo "\"group\":\"$1\",\"group_ordered\":true"; }
 expect_ids() { # FILE NUMBER...
-  [ "$(grep -oE '[0-9]{32}:' "$1" | tr -d :)" = "$(id "${@:2}")" ] || fail "expected the jobs ${*:2:20}: $(head -n 20 "$1")"
+  [ "$(grep -oE '[0-9a-f]{32}:' "$1" | tr -d :)" = "$(id "${@:2}")" ] || fail "expected the jobs ${*:2:20}: $(head -n 20 "$1")"
 }
 {
   job 1 "$(group a)"
-  job 2 "$(group a),\"unique_key\":\"taken\""
   job 3 "$(group a)"
   job 4 "$(group b),$(after 2)"
   job 5 "$(group b)"

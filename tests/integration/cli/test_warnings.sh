@@ -24,7 +24,9 @@ warns '' retry "$copy"
 warns '' rerun "$old" # The retried holder is not cancelled.
 passed 'rerun names the job that it has replaced'
 
-for _ in 1 2; do new=$(debounce dead) && discard dead; done
+# The runs of a schedule never share a result.
+quietly "$kathikon" cron set index '0 0 29 2 *' --worker index --queue dead --unique secret-dead --max-attempts 1
+for _ in 1 2; do new=$("$kathikon" cron run index) && discard dead; done
 warns "unique jobs such as $new are still discarded" dead retry --queue dead
 unless_hung "$kathikon" work --queue dead --exec true --max-jobs 1 2>/dev/null
 warns '' dead retry --queue dead
