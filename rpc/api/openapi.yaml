@@ -744,7 +744,8 @@ paths:
       summary: Retry a job now
       description: |
         Applies to retryable, discarded and cancelled jobs. A finished job's attempt count is reset, unless `keep_attempts` is true.
-        A finished job waits again for its unfinished dependencies.
+        A finished job waits again for its unfinished dependencies, and takes the outcome of a job that holds its unique key. The retry
+        overrides a failed dependency, a failed batch and a past expiry, and resumes the jobs that this job's failure has stopped.
       parameters: [{$ref: '#/components/parameters/Timeout'}]
       requestBody:
         content:
@@ -1932,7 +1933,7 @@ paths:
                   enum: [ended, succeeded, failed]
                   description: |
                     The batch outcome that runs the callback job. The default is `succeeded`, with which a failed batch stores the
-                    job as cancelled
+                    job as cancelled until retries make the batch succeed
                 if_failed:
                   type: string
                   enum: [end, wait]
@@ -3080,8 +3081,9 @@ components:
         schedule_in_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
         unique_replace:
           {type: boolean,
-            description: 'If the job that holds the unique key is in the same queue, and either was never claimed or is retryable
-            with a `done` key and no checkpoint, cancel that job and take over the key.
+            description: 'Run this job instead of the job that holds the unique key, if that holder is in the same queue. A holder with a
+            timed key must not have started. If the holder is running or has a checkpoint, this job waits and then runs too. A replaced job
+            is cancelled, unless a batch or a dependent waits for it, in which case it takes the outcome of this job.
             A job that was claimed and then retried manually gives up a `start` key instead, and both jobs run'}
         member: {$ref: '#/components/schemas/Id', description: 'The id of the running batch member that adds this job. Needed if `batch` is closed'}
         member_token: {$ref: '#/components/schemas/Token'}

@@ -23,7 +23,7 @@
          "hold the unique key until `start`, `done` (default), or a duration",                     \
          .take = job_until_parse},                                                                 \
     {                                                                                              \
-        "replace", .help = "cancel the job that holds the unique key, if it has never run"         \
+        "replace", .help = "run instead of the unique key's holder, or after it if it is running"  \
     }
 
 /* The values parsed from JOB_FLAGS. */

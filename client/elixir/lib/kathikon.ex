@@ -46,8 +46,8 @@ defmodule Kathikon do
       and `outcome: :duplicate`.
     * `:unique_until` - how long the job holds the key: `:done` (default), `:start` or a number of
       seconds.
-    * `:replace` - if `true`, replaces the job that holds the unique key, unless it has been
-      claimed.
+    * `:replace` - if `true`, runs instead of the job that holds the unique key, or after that job
+      if it is running or has a checkpoint.
     * `:after` - up to 64 dependencies, as jobs or ids, that must complete first.
     * `:if_failed` - what this job does if a dependency fails: `:cancel` (default), `:run` or
       `:wait`.
@@ -107,7 +107,7 @@ defmodule Kathikon do
   @spec cancel(id(), keyword()) :: :ok | error()
   def cancel(job, opts \\ []), do: done(call(routed(opts, job), "POST", path(job) <> "/cancel", %{request: true}))
 
-  @doc "Makes a failed or cancelled job available to run again immediately."
+  @doc "Retries a failed or cancelled job immediately, and resumes the jobs that it has stopped."
   @spec retry(id(), keyword()) :: :ok | error()
   def retry(job, opts \\ []), do: done(call(routed(opts, job), "POST", path(job) <> "/retry"))
 

@@ -146,7 +146,7 @@ KTH_API KTH_MUST enum kth_status kth_id_from_key(const char *key, struct kth_id 
 
 /* What happens to a job if one of its dependencies is discarded or cancelled. */
 enum kth_if_failed {
-    KTH_IF_FAILED_CANCEL = 0, /* The job is cancelled too. */
+    KTH_IF_FAILED_CANCEL = 0, /* The job is cancelled until the dependency is retried. */
     KTH_IF_FAILED_RUN = 1,    /* The job runs anyway. */
     /* The job waits for the dependency to be retried, and is cancelled if the dependency is
      * removed. */
@@ -180,11 +180,12 @@ struct kth_new_job {
      * frees the key early. */
     uint64_t unique_ms;
     int unique_until; /* enum kth_unique_until. Default: KTH_UNIQUE_DONE. */
-    /* If another job holds the unique key, cancel that job and enqueue this job instead. Applies
-     * only if the other job is in the same queue, and either was never claimed or is retryable with
-     * a KTH_UNIQUE_DONE key and no checkpoint. The other job must not be listed in `after`. A job
-     * that was claimed and then retried manually gives up a KTH_UNIQUE_START key instead, and both
-     * jobs run. */
+    /* Run this job instead of the key's holder, if the holder is in the same queue. A holder with a
+     * KTH_UNIQUE_SPAN key must not have started. If the holder is running or has a checkpoint, this
+     * job waits and then runs too. A replaced job is cancelled, unless a batch or a dependent waits
+     * for it, in which case it takes this job's outcome. This job must not wait for the holder. A
+     * job that was claimed and then retried manually gives up a KTH_UNIQUE_START key instead, and
+     * both jobs run. */
     bool unique_replace;
     uint8_t if_failed; /* What happens if a job in `after` fails (enum kth_if_failed). */
     /* Dependencies: up to KTH_AFTER jobs that must complete before this job can be claimed. The
@@ -399,7 +400,7 @@ KTH_API KTH_MUST enum kth_status kth_wish(struct kth_client *client, int *wish_o
 
 /* Cancels a job. If the job is running, returns KTH_ERR_EXECUTING unless @request is true. With
  * @request, the call succeeds and the worker learns of the cancellation request at its next
- * heartbeat. Cancelling a cancelled job has no effect, so the call is idempotent.
+ * heartbeat. A job that another job's failure has stopped no longer resumes. The call is idempotent.
  *
  * Sets *@state_out to the job's new state, unless @state_out is NULL. Returns KTH_ERR_STATE if the
  * job is completed or discarded, or KTH_ERR_NOT_FOUND. */
@@ -407,13 +408,14 @@ KTH_API KTH_MUST enum kth_status kth_cancel(struct kth_client *client, const str
                                             bool request, uint8_t *state_out);
 
 /* Makes a retryable, discarded or cancelled job available immediately, even if a dependency has
- * failed. A finished job waits again for its unfinished dependencies. A
- * finished job's attempt count is reset unless @keep_attempts is true. A job that is available, or
- * that waits after a retry, is left unchanged, so the call is idempotent.
+ * failed or the job has expired, and resumes the jobs that its failure has stopped. A finished job
+ * waits again for its unfinished dependencies, and takes the outcome of a job that holds its unique
+ * key. Its attempt count is reset unless @keep_attempts is true. A job that is available, or that
+ * waits after a retry, is left unchanged, so the call is idempotent.
  *
  * Returns KTH_ERR_EXECUTING if the job is running, KTH_ERR_STATE if it is scheduled, completed or
- * replaced, or KTH_ERR_NOT_FOUND. Returns KTH_ERR_DUPLICATE if the job had finished and another job now
- * holds its unique key. The error message names that job. */
+ * replaced, or KTH_ERR_NOT_FOUND. Returns KTH_ERR_DUPLICATE for a schedule's job or an SQS message
+ * whose unique key another job holds. The error message names that job. */
 KTH_API KTH_MUST enum kth_status kth_retry(struct kth_client *client, const struct kth_id *id,
                                            bool keep_attempts, uint8_t *state_out);
 
@@ -897,7 +899,7 @@ struct kth_new_batch {
     struct kth_id member; /* Needed if the parent batch is closed. See struct kth_new_job. */
     uint64_t member_token;
     /* enum kth_batch_when. By default, the callback job runs only after success, and a failed batch
-     * stores the job as cancelled. */
+     * stores the job as cancelled until retries make the batch succeed. */
     uint8_t when;
 };
 
@@ -971,9 +973,10 @@ KTH_API KTH_MUST enum kth_status kth_batch_close(struct kth_client *client,
 /* Cancels a batch. The batch accepts no more members and fails without enqueuing its callback job.
  * Waiting members are cancelled, and running members get a cancellation request, as with
  * kth_cancel(). Nested batches are cancelled too. The call is idempotent and sends as many requests as
- * needed.
+ * needed. Cancelling a failed batch keeps a retry from reopening it.
  *
- * Returns KTH_ERR_STATE if the batch finished without being cancelled. Since 0.2.0. */
+ * Returns KTH_ERR_STATE if the batch has succeeded, or if its failure was already final without a
+ * cancel. Since 0.2.0. */
 KTH_API KTH_MUST enum kth_status kth_batch_cancel(struct kth_client *client,
                                                   const struct kth_id *id);
 

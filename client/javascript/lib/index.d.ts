@@ -39,7 +39,7 @@ interface OptionValues {
    * milliseconds.
    */
   uniqueUntil?: "start" | "done" | number;
-  /** Replace the job that holds the unique key, if that job is still waiting. */
+  /** Run instead of the unique key's holder, or after it if it is running or has a checkpoint. */
   replace?: boolean;
   /** An idempotency key, such as "welcome-4711". Sending the same key twice creates only one job. */
   key?: string;
@@ -214,7 +214,7 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   wait(id: string, options?: CallOptions & {timeoutMs?: number; coming?: boolean}): Promise<void>;
   /** Cancels a job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished. */
   cancel(id: string, options?: CallOptions): Promise<void>;
-  /** Retries a failed or cancelled job immediately. */
+  /** Retries a failed or cancelled job immediately, and resumes the jobs that it has stopped. */
   retry(id: string, options?: CallOptions): Promise<void>;
   /** Deletes a finished job. Does nothing if the job does not exist. */
   delete(id: string, options?: CallOptions): Promise<void>;

@@ -76,7 +76,7 @@ module Kathikon
       (id = successor_of(id)) ? retry : raise
     end
 
-    # Makes a failed or cancelled job available to run again immediately.
+    # Retries a failed or cancelled job immediately, and resumes the jobs that it has stopped.
     def retry(id) = @transport.call("POST", path(:jobs, id, :retry))
 
     # Deletes a finished job. Deleting a job that does not exist is not an error.
