@@ -16,7 +16,8 @@
 #define OLD_LEVEL   5u /* The feature level of release 0.5.0. */
 #define STREAMS_MAX 20u
 #define ARGS_MAX    16000u
-#define LATE_QUEUE  "reports" /* Its jobs wait until the end of their period. */
+#define LATE_QUEUE  "reports"  /* Its jobs wait until the end of their period. */
+#define FRAGILE_MS  (16 * DAY) /* The period of failed pipelines and failed batches. */
 
 struct run;
 struct stream;
@@ -134,7 +135,7 @@ struct run {
     char text[512];
 };
 
-/* --- profiles.c and loads.c --- */
+/* --- profiles.c, loads.c and failures.c --- */
 
 extern const struct profile profiles[]; /* The last one has no name. */
 
@@ -142,7 +143,7 @@ extern const struct load load_plain, load_new_queue, load_replaced, load_expired
     load_spooled_duplicate, load_dead_letter, load_deleted, load_timed_key, load_dependent,
     load_dead_input, load_excess_dead_input, load_rate_key, load_batch, load_slow_batch,
     load_abandoned_batch, load_huge_batch, load_fifo, load_cron, load_worker_crash,
-    load_administration;
+    load_administration, load_failed_pipeline, load_failed_batch, load_sweep;
 
 /* --- run.c --- */
 
