@@ -182,6 +182,10 @@ $(call add_chaos,product/3,tests/chaos/product/main.py 3)
 $(foreach t,checks worker_checks,$(call add_test,product/$t,tests/chaos/product/test_$t.py))
 CHAOS_TESTS := $(addprefix chaos/,broken killed groups) $(addprefix product/,3 checks worker_checks)
 
+# ---- The four promises of the job model, with fixed seeds ----
+
+$(call add_test,promises,tests/promises/main.py)
+
 # ---- File systems that lose or reject writes ----
 
 DISK_TESTS := disks/failed_close disks/power_cuts
@@ -236,7 +240,7 @@ $(call passed,lint/slow): FORCE
 # ---- The goals ----
 
 TEST_TESTS  := $(FIRST_PROGRAMS) $(FIRST_SCRIPTS) $(SIM_FIRST) year/45 $(FAST) $(LINT_FIRST)
-CHECK_TESTS := $(filter-out $(SANITIZED),$(NODE_TESTS)) $(CHAOS_TESTS) $(DISK_TESTS) $(SIM_REST) counts valgrind
+CHECK_TESTS := $(filter-out $(SANITIZED),$(NODE_TESTS)) $(CHAOS_TESTS) $(DISK_TESTS) $(SIM_REST) promises counts valgrind
 # Tests write no bytecode, so each of their Python processes would compile the package again.
 bytecode:
 	@/usr/bin/python3 -m compileall -qq client/python/kathikon || true

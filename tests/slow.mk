@@ -64,7 +64,7 @@ N        ?= 200
 SIM_SEED ?= 1
 run-sim: $(call passed,sim/$(SIM_SEED)+$(N))
 
-# Injects known bugs into a copy of the tree. The simulator must find each within 500 seeds.
+# Injects known bugs into a copy of the tree. The simulator must find each within 500 seeds, unless the bug names another test.
 sim-planted: $(SIM_MAIN)
 	@$(TEST_ENV) tests/sim/planted.sh $(BUILD)/planted 500
 
@@ -122,11 +122,12 @@ chaos-long: $(PROGRAMS) $(CHAOS)
 
 # ---- Fresh seeds and fuzzing ----
 
-# Each core runs this many rounds, of about a minute each, from its own random seed.
+# Each core runs this many rounds, of about a minute each, from its own random seed. Each round also adds 200 histories to the promise test.
 EXPLORE_ROUNDS ?= 10
 explore:
 	+@$(PARALLEL_MAKE) $(PROGRAMS) $(SIM_MAIN) $(MODEL) $(CHAOS) $(B)/tests/unit/node/access/test_teams
 	@seq $(PARALLEL) | $(TEST_ENV) xargs -P 0 -I {} tests/explore.sh $(EXPLORE_ROUNDS)
+	@$(TEST_ENV) tests/promises/main.py --seed $$(shuf -i 1-2000000000 -n 1) --count $$((200 * $(EXPLORE_ROUNDS))) --jobs $$((4 * $(PARALLEL)))
 	+@for target in $(FUZZERS); do $(MAKE) fuzz T=$$target || exit 1; done
 
 # libFuzzer writes a failing input to the corpus, which `make test` replays. Other new inputs stay in the build directory.

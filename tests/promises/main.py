@@ -20,7 +20,7 @@ SEEDS_AT_ONCE = 4000
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1, help="the first seed (default: 1)")
-    parser.add_argument("--count", type=int, default=1000, help="the number of histories (default: 1000)")
+    parser.add_argument("--count", type=int, default=600, help="the number of histories (default: 600)")
     parser.add_argument("--steps", type=int, default=30, help="the length of a history (default: 30)")
     parser.add_argument("--jobs", type=int, default=4, help="the number of rounds that run at once (default: 4)")
     parser.add_argument("--shrink", type=int, default=3, metavar="N", help="shrink a history for N kinds of violation (default: 3)")

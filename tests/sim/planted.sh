@@ -2,6 +2,7 @@
 # Injects the bugs of plants.txt into a copy of the tree, one at a time, and prints what detects each. The simulator tries a
 # plant's recorded seed first, and then the seeds 1 to SEEDS. Exits with 1 if a bug is not found, or if it first violates an
 # invariant that is not listed for it. A bug that names a scripted test instead must make that test fail.
+# One that names a promise must break it in the fixed seeds of tests/promises.
 #
 #   tests/sim/planted.sh DIRECTORY [SEEDS] [PLANT...]    builds the copy in DIRECTORY; `make sim-planted` runs this
 #
@@ -94,6 +95,14 @@ detect() { # PROGRAM ARGUMENT...
   run "$@" || found=$by
 }
 
+# Sets `found` if the promise test reports that the plant has broken its promise.
+judge() {
+  build '' kathikon
+  build "$name" kathikond
+  KTH_BUILD=build/release "$copy/tests/promises/main.py" --shrink 0 >"$log" 2>&1 || true
+  ! grep -qE "^ *[0-9]+  ${by#promise-} " "$log" || found=$by
+}
+
 record() { # NAME SEED
   sed -i -e "/^plant $1\$/,/^\$/ { /^seed /d; /^by /a seed  $2" -e '}' tests/sim/plants.txt
 }
@@ -119,6 +128,9 @@ for name in "${@:-${names[@]}}"; do
     [ -z "$recorded" ] || search "$recorded" 1
     is_listed || search 1 "$seeds"
     if is_listed && [ "$seed" != "$recorded" ] && [ $# -eq 0 ]; then record "$name" "$seed"; fi
+    ;;
+  promise-[1-4])
+    judge
     ;;
   tests/scenario/*)
     detect tests/scenario/scenario_main "$by"
