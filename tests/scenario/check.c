@@ -9,6 +9,7 @@
 #include "check_checkpoint.h"
 #include "check_group.h"
 #include "check_schedule.h"
+#include "links.h"
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/types/error_worker.h"
 #include "users.h"
@@ -321,6 +322,21 @@ static void expect_job(struct world *world, struct words *words, const struct kt
     words_end(words);
 }
 
+/* Checks the job's link, which is written as KIND:NAME or KIND:NAME:resumes. */
+static void expect_link(const struct world *world, const struct kth_id *id, struct words *words)
+{
+    static const char *const kinds[] = {"shares",    "restart", "preempts", "replaced",
+                                        "displaced", "needs",   "batch"};
+    struct job_link link;
+    char text[128] = "none";
+    if (links_find(world->fsm, id, &link)) {
+        (void)snprintf(text, sizeof(text), "%s:%s%s", kinds[link.kind],
+                       kth_id_is_zero(&link.id) ? "none" : world_name_of(world, &link.id),
+                       link.resumes ? ":resumes" : "");
+    }
+    want_text(words, "link", slice_text(text));
+}
+
 static void expect_job_line(struct world *world, const char *name, struct words *words)
 {
     struct query_job question = {.id = world_name(world, name)->id};
@@ -344,6 +360,7 @@ static void expect_job_line(struct world *world, const char *name, struct words 
         const struct error_worker *last = &workers[job.error_count > 0 ? job.error_count - 1 : 0];
         want_text(words, "error_worker",
                   error_worker_is_known(last) ? last->name : slice_text("none"));
+        expect_link(world, &job.id, words);
         expect_job(world, words, &job);
     }
     buffer_release(&query);
