@@ -17,6 +17,7 @@ class Limit(Enum):
     DISPLACED = PROMISES, "A job in a dead-letter queue that nothing waits for may count as replaced by the job that takes its key."
     FINAL_FAILURE = PROMISES, "A batch that has enqueued a callback job for its failure stays failed, so that the job runs exactly once."
     DELETED = PROMISES, "Deleting a dead letter, or letting its retention end, gives up that job and the jobs that it has stopped."
+    EVICTED = PROMISES, "A nearly full cluster can remove a stopped job whose cause you have given up, even if you retry that cause later."
     MOVED_GROUP = PROMISES, "A move that merges or splits ordered groups keeps no order between them."
     DUMPED_BATCH = PROMISES, "A dump has no batches, so a load gives up the callback jobs of unfinished and failed batches."
     OLD_LEVEL = PROMISES, "What happened below feature level 11 stays as it is, so an upgrade starts and resumes nothing."

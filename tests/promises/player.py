@@ -3,6 +3,7 @@ import judges
 from applications import Applications
 from histories import CLUSTER_VERBS, QUEUES
 from knowledge import FINISHED, UNFINISHED
+from limits import Limit, allow
 from operators import Operators
 
 
@@ -61,8 +62,12 @@ class Player(Applications, Operators):
         elif verb == "load":
             self.after_load()
         self.observe()
+        is_evictable = verb == "evict" and allow(Limit.EVICTED)
+        abandoned = [job for job in self.select(["cancelled"]) if is_evictable and self.known.is_abandoned(job)]
         if forget or verb == "evict":
             self.notice_removals(self.select(FINISHED))
+        for job in abandoned:
+            job.is_optional |= job.state is None
 
     def set_retention(self, states, queue, ms):
         for name in () if not states else [queue] if queue else (*QUEUES, "dead"):
