@@ -49,6 +49,7 @@
     X(groups)                     \
     X(group_cancel)               \
     X(group_move)                 \
+    X(group_resume)               \
     HEADING("recurring jobs")     \
     X(cron_list)                  \
     X(cron_show)                  \

@@ -59,6 +59,7 @@ static const char *const examples[] = {
     "groups mail --largest --limit 10",
     "group cancel mail tenant-17 --yes",
     "group move mail tenant-17 mail.slow",
+    "group resume mail tenant-17",
     "tasks",
     "tasks --period 5m --queue mail",
     "cron list",

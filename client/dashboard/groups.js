@@ -1,5 +1,5 @@
 // The largest groups of a queue, and why their jobs wait.
-import {changed_ms, count, exact_span, get, many, note, only_monitors, quiet, section, short, span, table, to} from "./kit.js";
+import {act, button, changed_ms, count, exact_span, get, many, note, only_monitors, quiet, section, short, span, table, to} from "./kit.js";
 
 const SHOWN = 20;
 const GROUPS_PER_MS = 10; // Limits the scanning that this page causes, so 100,000 groups are ranked every 10 seconds.
@@ -38,6 +38,11 @@ const blocker = (group) => ({
   rate: "its rate limit or a throttle, for " + span(group.ready_in_ms ?? 0),
 })[group.blocked_by];
 
+// The list does not distinguish a throttle from a rate limit, which the button leaves as it is.
+const resume_button = (queue, {group, blocked_by}) => blocked_by === "rate" && button("End throttle",
+  () => act(`Group ${group} has no throttle now.`, "POST", ["queues", queue, "groups", "resume"], {group}),
+  {needs: "operate", on: queue, whom: group, class: "small"});
+
 export function groups_of(queue, page) {
   if (page === undefined) return note("Looking for the largest groups…");
   if (!page?.total) return null;
@@ -53,5 +58,6 @@ export function groups_of(queue, page) {
     ["Rules", (row) => rules(row) || quiet(row.waiting ? "none" : "no due job"), "low"],
     ["Due", (row) => count(row.waiting), "n"],
     ["Executing", (row) => count(row.executing), "n low"],
+    ["", (row) => resume_button(queue, row) || null, "n low"],
   ]}));
 }

@@ -19,7 +19,7 @@ const SETTINGS = [
   {name: "rate_period_ms", label: "Rate limit period", none: "none", hint: "For example 1 s or 5 min"},
   {name: "waiting_max", label: "Waiting limit", none: "unlimited", hint: "New jobs are rejected while this many are waiting"},
   {name: "lease_ms", label: "Lease", none: "30 s", hint: "For jobs that do not set their own"},
-  {name: "max_attempts", label: "Max attempts", none: "20", hint: "For jobs that do not set their own"},
+  {name: "max_attempts", label: "Max attempts", none: "20", hint: "For jobs that do not set their own. Ordered jobs default to 65,535"},
   {name: "backoff", label: "Backoff", hint: "How the delay between attempts grows",
     options: [["quadratic", "quadratic"], ["exponential", "exponential"], ["fixed", "fixed"]]},
   {name: "backoff_base_ms", label: "First retry delay", none: "5 s"},

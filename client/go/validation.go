@@ -2,9 +2,12 @@ package kathikon
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // rule is one of the cluster's rules for a field of a new job. Only the spool applies the rules,
@@ -115,5 +118,21 @@ func validate(body map[string]json.RawMessage) error {
 			return fmt.Errorf("%s: cannot be combined with %s", r.field, r.excludes)
 		}
 	}
+	if expiresFirst(body) {
+		return errors.New("expires_in_ms: must be longer than the job's delay, because it counts from the enqueue")
+	}
 	return nil
+}
+
+// expiresFirst reports whether the job would expire before it is due.
+func expiresFirst(body map[string]json.RawMessage) bool {
+	number := func(field string) int64 {
+		value, _ := strconv.ParseInt(string(body[field]), 10, 64) // an absent field counts as 0
+		return value
+	}
+	delay, expiresIn := number("schedule_in_ms"), number("expires_in_ms")
+	if at := number("schedule_at_ms"); at != 0 {
+		delay = at - time.Now().UnixMilli()
+	}
+	return expiresIn != 0 && delay >= expiresIn
 }

@@ -1,6 +1,7 @@
 #include "raft_fsm/command/job_rules.h"
 
 #include "raft_fsm/base/text.h"
+#include "raft_fsm/command/job_label.h"
 
 /* Offsets in the value of a group option. */
 enum { GROUP_ORDERED = 0, GROUP_LIMIT = 1, GROUP_RATE = 3, GROUP_PERIOD = 7, GROUP_KEY = 11 };
@@ -102,6 +103,11 @@ bool job_group_has_rules(struct slice options)
     return job_group_find(options, &group) && has_rules(&group);
 }
 
+bool job_is_natively_ordered(struct slice options)
+{
+    return job_options_are_ordered(options) && !job_options_are_message(options);
+}
+
 /* --- Expiry --- */
 
 const char *job_expiry_error(const struct job_expiry *expiry)
@@ -158,4 +164,13 @@ uint64_t job_expires_at_ms(struct slice options, uint64_t inserted_ms)
     if (!job_expiry_find(options, &expiry)) return 0;
     if (expiry.at_ms != 0) return expiry.at_ms;
     return job_enqueued_at_ms(options, inserted_ms) + expiry.in_ms;
+}
+
+bool job_outlasts_expiry(struct slice options, uint64_t at_ms, uint64_t in_ms, uint64_t now_ms)
+{
+    struct job_expiry expiry;
+    uint64_t delay_ms = in_ms;
+    if (at_ms != 0) delay_ms = at_ms > now_ms ? at_ms - now_ms : 0;
+    return delay_ms != 0 && job_expiry_find(options, &expiry) && expiry.in_ms != 0 &&
+           delay_ms >= expiry.in_ms && !job_options_are_message(options);
 }

@@ -64,6 +64,18 @@ uint64_t job_enqueued_at_ms(struct slice options, uint64_t inserted_ms);
 /* Returns when a job that has @options and was stored at @inserted_ms expires, or 0 for never. */
 uint64_t job_expires_at_ms(struct slice options, uint64_t inserted_ms);
 
+/* Returns true if a job that is enqueued at @now_ms would expire before it is due at @at_ms, or after
+ * @in_ms if @at_ms is 0. Only a relative expiry counts. An SQS message is exempt, because its queue's
+ * retention period can grow. */
+bool job_outlasts_expiry(struct slice options, uint64_t at_ms, uint64_t in_ms, uint64_t now_ms);
+
+#define WHY_OUTLASTS_EXPIRY                                                                       \
+    "expires_in_ms must be longer than the job's delay, because it counts from the enqueue; the " \
+    "job could never run"
+
+/* Returns true for an ordered job that is not an SQS message. */
+bool job_is_natively_ordered(struct slice options);
+
 /* Returns true if a job with @options belongs to an ordered group. */
 static inline bool job_options_are_ordered(struct slice options)
 {

@@ -11,6 +11,10 @@
 #define BACKOFF_BASE_MS_DEFAULT 5000u
 #define BACKOFF_CAP_MS_DEFAULT  86400000u
 
+/* These functions return the first and the longest delay, in milliseconds, with defaults applied. */
+uint64_t backoff_base_of(const struct kth_queue_settings *settings);
+uint64_t backoff_cap_of(const struct kth_queue_settings *settings);
+
 /* Returns the delay in milliseconds before job @id may run again, after @attempts attempts (at
  * least 1). With default settings, this is 1000 * kth_backoff_seconds(attempts). The delay never
  * exceeds the cap. Jitter shortens the delay by an amount derived from a hash of @id and @attempts,

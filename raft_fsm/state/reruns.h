@@ -1,9 +1,9 @@
 /* reruns.h - Links a job to its reruns, so that downstream jobs read the newest result.
  *
  * The first original has JOB_OPTION_RERUNS, with the ids of its newest copy, of up to two copies that
- * were unfinished when that one was made, and of the last copy that had completed. The newest of them
- * that has not failed counts. A copy names the first original in JOB_OPTION_RERUN_OF, or in
- * JOB_OPTION_ORIGINAL if it is the copy of a copy. Owner thread only. */
+ * were unfinished when that one was made, and of the last copies that had completed: four ids at most.
+ * The newest of them that has not failed counts. A copy names the first original in
+ * JOB_OPTION_RERUN_OF, or in JOB_OPTION_ORIGINAL if it is the copy of a copy. Owner thread only. */
 #ifndef KTH_RAFT_FSM_STATE_RERUNS_H
 #define KTH_RAFT_FSM_STATE_RERUNS_H
 
@@ -17,6 +17,9 @@ void reruns_forget_copies(struct fsm *fsm, uint32_t slot);
 
 /* Unlinks a failed copy from its original. Call this before the job in @slot is removed. */
 void reruns_forget_if_failed(struct fsm *fsm, uint32_t slot);
+
+/* Unlinks even a completed copy. Call this before a command deletes the job in @slot. */
+void reruns_forget_deleted(struct fsm *fsm, uint32_t slot);
 
 /* Returns the slot of the job whose outcome counts for the job in @slot. Returns SLOT_NONE if that is
  * a copy which is unfinished or was removed. */

@@ -66,8 +66,14 @@ bool transition_queue_can_expire(const struct fsm *fsm, uint32_t slot);
 /* Returns KTH_OK if the limit on queues allows @new_count more, or else sets *@why_out. */
 enum kth_status queue_check_count(const struct fsm *fsm, uint32_t new_count, const char **why_out);
 
-/* Returns @set with its kept settings taken from the queue at @slot, which may be SLOT_NONE. */
+/* Returns @set with its kept settings taken from the queue at @slot, which may be SLOT_NONE. A kept
+ * part of the backoff changes if it would defeat the new parts. */
 struct command_queue_attributes queue_merge_kept(const struct fsm *fsm, uint32_t slot,
                                                  const struct command_queue_attributes *set);
+
+/* Returns a message if the settings @to, which @mask selects, repeat a cap of the queue at @slot that
+ * defeats their new backoff. Otherwise returns NULL. @slot may be SLOT_NONE. */
+const char *queue_backoff_error(const struct fsm *fsm, uint32_t slot, uint32_t mask,
+                                const struct kth_queue_settings *to);
 
 #endif

@@ -1334,6 +1334,39 @@ paths:
               schema: {$ref: '#/components/schemas/Group'}
         default: {$ref: '#/components/responses/Problem'}
 
+  /v1/queues/{name}/groups/resume:
+    parameters: [{$ref: '#/components/parameters/QueueName'}]
+    post:
+      operationId: resumeGroup
+      tags: [queues]
+      summary: End the throttle of a group
+      description: The request also succeeds if the group has no throttle. The job that asked for the throttle keeps its own delay.
+      parameters: [{$ref: '#/components/parameters/Timeout'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [group]
+              properties:
+                group: {type: string, description: The key of the group}
+            example: {group: tenant-17}
+      responses:
+        '200':
+          description: The group has no throttle
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [resumed]
+                properties:
+                  resumed: {type: boolean, const: true}
+              example: {resumed: true}
+        default: {$ref: '#/components/responses/Problem'}
+
   /v1/queues/{name}/groups/largest:
     parameters: [{$ref: '#/components/parameters/QueueName'}]
     get:
@@ -3075,7 +3108,7 @@ components:
         id: {$ref: '#/components/schemas/Id'}
         priority: {type: integer, minimum: 0, maximum: 65535,
           description: 'Within a queue, jobs with a higher priority are claimed first. Default: 0'}
-        max_attempts: {type: integer, minimum: 1, maximum: 65535, description: 'Default: the queue''s setting, or 20'}
+        max_attempts: {type: integer, minimum: 1, maximum: 65535, description: 'Default: the queue''s setting, or 20 (65,535 if ordered)'}
         lease_ms: {type: integer, minimum: 1000, maximum: 86400000, description: 'Default: the queue''s setting, or 30000'}
         schedule_at_ms: {$ref: '#/components/schemas/Time'}
         schedule_in_ms: {type: integer, format: int64, minimum: 0, maximum: 315360000000}
@@ -3533,7 +3566,7 @@ components:
         lease_ms: {type: [integer, 'null'], minimum: 0, maximum: 86400000,
           description: 'The lease duration for jobs that do not set one. Default: 30000'}
         max_attempts: {type: [integer, 'null'], minimum: 0, maximum: 65535,
-          description: 'The attempt limit for jobs that do not set one. Default: 20'}
+          description: 'The attempt limit for jobs that do not set one. Default: 20, or 65,535 for ordered jobs'}
         backoff:
           description: |
             The retry delay after attempt n: base * n² (`quadratic`), base * 2^(n - 1) (`exponential`), or base (`fixed`)

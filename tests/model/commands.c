@@ -543,7 +543,7 @@ static void put_queue(struct commands *commands, struct buffer *to)
                                               .reason =
                                                   slice_text(purge.limit % 2 == 0 ? "why" : ""),
                                               .by = slice_text("ada")};
-    switch (below(commands, 12)) {
+    switch (below(commands, 13)) {
     case 0:
     case 1: command_encode_queue_name(to, COMMAND_QUEUE_DELETE, &name); break;
     case 2: command_encode_queue_purge(to, &purge); break;
@@ -553,6 +553,12 @@ static void put_queue(struct commands *commands, struct buffer *to)
                               : command_encode_closing_purge)(to, &purge);
         break;
     case 4: command_encode_queue_pause(to, &pause); break;
+    case 5:
+        command_encode_group_resume(
+            to, &(struct command_group_resume){
+                    .queue = percent(commands, 70) ? slice_text("default") : set.queue,
+                    .group = commands_some_group(commands)});
+        break;
     default:
         some_settings(commands, &set.settings);
         set.mask = (uint32_t)(1 + below(commands, KTH_QUEUE_ALL));

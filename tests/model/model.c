@@ -275,6 +275,12 @@ void model_fail(struct model *model, struct model_job *job, uint8_t event, struc
             delay_ms = backoff_spread_ms(delay_ms, &job->view.id, attempt);
         }
         if (by_worker && (fail->flags & FAIL_RETRY_IN) != 0) delay_ms = fail->retry_in_ms;
+        bool is_chosen = by_worker && !is_crash && (fail->flags & FAIL_RETRY_IN) != 0;
+        if (!is_chosen && delay_ms < 60000 && job->view.attempts >= 20 &&
+            job->view.max_attempts == 65535 &&
+            model_keeps_order(model, model_slice(job->view.options))) {
+            delay_ms = 60000;
+        }
         job->view.available_at_ms = model->wall_ms + delay_ms;
         job->due = delay_ms == 0;
         model_move(model, job, event, KTH_JOB_RETRYABLE, who);

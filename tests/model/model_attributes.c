@@ -25,7 +25,39 @@ static bool has_settings(const struct model_queue *queue,
     return true;
 }
 
-static struct command_queue_attributes with_kept(const struct model_queue *queue,
+static uint64_t base_of(const struct kth_queue_settings *settings)
+{
+    return settings->backoff_base_ms == 0 ? 5000 : settings->backoff_base_ms;
+}
+
+static uint64_t cap_of(const struct kth_queue_settings *settings)
+{
+    return settings->backoff_cap_ms == 0 ? 86400000 : settings->backoff_cap_ms;
+}
+
+static bool is_fixed_1_ms(const struct kth_queue_settings *settings)
+{
+    return settings->backoff == KTH_BACKOFF_FIXED && base_of(settings) == 1 &&
+           cap_of(settings) == 1;
+}
+
+static bool cannot_grow(const struct kth_queue_settings *old, const struct kth_queue_settings *to)
+{
+    return to->backoff != old->backoff && to->backoff != KTH_BACKOFF_FIXED &&
+           cap_of(to) <= base_of(to);
+}
+
+bool model_repeats_low_cap(const struct model *model, const struct model_queue *queue,
+                           uint32_t mask, const struct kth_queue_settings *to)
+{
+    if (model->level < 11 || queue == NULL || (mask & KTH_QUEUE_BACKOFF) == 0) return false;
+    const struct kth_queue_settings *old = &queue->settings;
+    if (old->backoff_cap_ms == 0 || old->backoff_cap_ms != to->backoff_cap_ms) return false;
+    return cannot_grow(old, to) || (base_of(to) > base_of(old) && base_of(to) > cap_of(to));
+}
+
+static struct command_queue_attributes with_kept(const struct model *model,
+                                                 const struct model_queue *queue,
                                                  struct command_queue_attributes set)
 {
     const struct kth_queue_settings old =
@@ -34,6 +66,17 @@ static struct command_queue_attributes with_kept(const struct model_queue *queue
     if ((set.kept & QUEUE_FIELD_BIT(name)) != 0) set.settings.name = old.name;
     KTH_QUEUE_FIELDS(X)
 #undef X
+    if (model->level < 11) return set;
+    struct kth_queue_settings *to = &set.settings;
+    bool keeps_base = (set.kept & QUEUE_FIELD_BIT(backoff_base_ms)) != 0;
+    bool keeps_cap = (set.kept & QUEUE_FIELD_BIT(backoff_cap_ms)) != 0;
+    if (queue != NULL && queue->attributes.data.size > 0 && is_fixed_1_ms(&old) &&
+        !is_fixed_1_ms(to)) {
+        if (keeps_base) to->backoff_base_ms = 0;
+        if (keeps_cap) to->backoff_cap_ms = 0;
+    }
+    if (keeps_cap && cannot_grow(&old, to)) to->backoff_cap_ms = 0;
+    if (keeps_cap && !keeps_base && cap_of(to) < base_of(to)) to->backoff_cap_ms = base_of(to);
     return set;
 }
 
@@ -41,7 +84,7 @@ void model_queue_attributes(struct model *model, const struct command_queue_attr
                             struct buffer *results)
 {
     struct model_queue *queue = model_queue_find(model, set->queue);
-    const struct command_queue_attributes whole = with_kept(queue, *set);
+    const struct command_queue_attributes whole = with_kept(model, queue, *set);
     set = &whole;
     struct queue_attributes old = {.revision = 0};
     if (queue != NULL) old = queue->attributes;
@@ -53,6 +96,10 @@ void model_queue_attributes(struct model *model, const struct command_queue_attr
     if (model->level < 4 || (is_outdated && !is_repeat)) {
         result_encode_status(results, COMMAND_QUEUE_ATTRIBUTES,
                              model->level < 4 ? KTH_ERR_VERSION : KTH_ERR_CONFLICT, NULL);
+        return;
+    }
+    if (model_repeats_low_cap(model, queue, set->mask, &set->settings)) {
+        result_encode_status(results, COMMAND_QUEUE_ATTRIBUTES, KTH_ERR_INVALID, NULL);
         return;
     }
     queue = model_queue_make(model, set->queue);

@@ -1,6 +1,7 @@
 /* model_group.c - The model's groups and expiry. Only a group's turn and token bucket are stored.
  * Everything else is found by scanning the jobs. */
 #include "raft_fsm/base/assert.h"
+#include "raft_fsm/command/job_label.h"
 #include "raft_fsm/command/job_rules.h"
 #include "tests/model/model_parts.h"
 
@@ -58,6 +59,45 @@ static struct model_job *first_job(const struct model *model, const struct model
 bool model_is_in_line(const struct model *model, const struct model_job *job)
 {
     return model_claimable(job) && (!rules_of(job).ordered || first_job(model, job->group) == job);
+}
+
+static struct model_group *find_group(const struct model *model, struct slice queue,
+                                      struct slice key)
+{
+    for (struct model_group *group = model->groups; group != NULL; group = group->next) {
+        if (!group->removed && slice_equal(group->queue, queue) && slice_equal(group->key, key))
+            return group;
+    }
+    return NULL;
+}
+
+bool model_keeps_order(const struct model *model, struct slice options)
+{
+    return model->level >= 11 && job_options_are_ordered(options) &&
+           !job_options_are_message(options);
+}
+
+bool model_move_overtakes(const struct model *model, const struct model_job *job)
+{
+    if (model->level < 11 || !rules_of(job).ordered) return false;
+    const struct model_group *group =
+        find_group(model, model_slice(job->view.queue), rules_of(job).key);
+    if (group == NULL) return false;
+    const struct model_job *first = first_job(model, group);
+    return (first != NULL && first != job) || count_jobs(model, group, true) > 0;
+}
+
+void model_group_resume(struct model *model, const struct command_group_resume *resume,
+                        struct buffer *results)
+{
+    bool has_queue = model_queue_find(model, resume->queue) != NULL;
+    struct model_group *group = find_group(model, resume->queue, resume->group);
+    if (has_queue && group != NULL && group->throttled_until_ms != 0) {
+        group->throttled_until_ms = 0;
+        model_group_settle(model, group);
+    }
+    result_encode_status(results, COMMAND_GROUP_RESUME, has_queue ? KTH_OK : KTH_ERR_NOT_FOUND,
+                         NULL);
 }
 
 bool model_overtakes(const struct model *model, const struct model_job *job)

@@ -80,11 +80,11 @@ static void link_copy(struct model *model, const struct command_rerun *rerun)
     if (first->gone) return;
     copy->original = first;
     struct model_job *copies[4] = {copy};
-    for (unsigned i = 0, kept = 1; i < 4 && first->copies[i] != NULL; i++) {
+    for (unsigned i = 0, kept = 1; i < 4 && kept < 4 && first->copies[i] != NULL; i++) {
         struct model_job *earlier = first->copies[i];
         if (earlier->view.state == KTH_JOB_COMPLETED) {
-            copies[kept] = earlier;
-            break;
+            copies[kept++] = earlier;
+            if (earlier->gone || model->level < 11) break;
         }
         if (earlier->view.state < KTH_JOB_COMPLETED && kept < 3) copies[kept++] = earlier;
     }
@@ -139,6 +139,17 @@ void model_rerun(struct model *model, const struct command_rerun *rerun, struct 
     model_put_moved(model, results, COMMAND_RERUN, status, copy == NULL ? &none : copy);
 }
 
+void model_delete_job(struct model *model, struct model_job *job)
+{
+    struct model_job *first = model->level >= 11 ? job->original : NULL;
+    for (unsigned i = 0, kept = 0; first != NULL && i < 4; i++) {
+        struct model_job *copy = first->copies[i];
+        first->copies[i] = NULL;
+        if (copy != job) first->copies[kept++] = copy;
+    }
+    model_remove(model, job);
+}
+
 void model_delete(struct model *model, const struct command_delete *delete, struct buffer *results)
 {
     struct model_job *job = model_find_any(model, &delete->id);
@@ -150,7 +161,7 @@ void model_delete(struct model *model, const struct command_delete *delete, stru
     } else if (!is_finished(job)) {
         status = KTH_ERR_STATE;
     } else {
-        model_remove(model, job);
+        model_delete_job(model, job);
     }
     result_encode_status(results, COMMAND_DELETE, status, NULL);
 }
@@ -229,6 +240,14 @@ static void change_job(struct model *model, struct model_job *job,
     model_queue_left(model, from);
 }
 
+static bool is_overtaking_move(const struct model *model, const struct model_job *job,
+                               const struct command_change *change)
+{
+    return (change->mask & CHANGE_QUEUE) != 0 && !change->is_strict &&
+           !slice_equal(change->queue, model_slice(job->view.queue)) &&
+           model_move_overtakes(model, job);
+}
+
 void model_change(struct model *model, const struct command_change *change, struct buffer *results)
 {
     struct model_job *job = model_find_any(model, &change->id);
@@ -237,7 +256,8 @@ void model_change(struct model *model, const struct command_change *change, stru
         status = KTH_ERR_NOT_FOUND;
     } else if (job->view.state == KTH_JOB_EXECUTING) {
         status = KTH_ERR_EXECUTING;
-    } else if (is_finished(job) || (change->is_postponement && !model_is_in_line(model, job))) {
+    } else if (is_finished(job) || (change->is_postponement && !model_is_in_line(model, job)) ||
+               is_overtaking_move(model, job, change)) {
         status = KTH_ERR_STATE;
     } else if ((change->mask & CHANGE_QUEUE) != 0 && model_queue_is_closed(model, change->queue) &&
                !slice_equal(change->queue, model_slice(job->view.queue))) {

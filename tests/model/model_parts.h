@@ -351,6 +351,22 @@ bool model_has_groups(const struct model *model, struct slice queue, bool only_r
 struct model_job *model_group_pick(const struct model *model, struct slice queue,
                                    struct model_job *ungrouped);
 
+/* Returns true if a job with @options blocks its group for 65,535 attempts by default. */
+bool model_keeps_order(const struct model *model, struct slice options);
+
+/* Returns true if a move of @job that is not a redrive is rejected for the order of its group. */
+bool model_move_overtakes(const struct model *model, const struct model_job *job);
+
+void model_group_resume(struct model *model, const struct command_group_resume *resume,
+                        struct buffer *results);
+
+/* Returns true if a change is rejected for repeating a backoff cap of @queue, which may be NULL. */
+bool model_repeats_low_cap(const struct model *model, const struct model_queue *queue,
+                           uint32_t mask, const struct kth_queue_settings *to);
+
+/* Removes @job for an operator. */
+void model_delete_job(struct model *model, struct model_job *job);
+
 /* Fills in the row of @group. Returns false if QUERY_GROUPS does not list the group. */
 bool model_group_row(const struct model *model, const struct model_group *group,
                      struct group_row *row_out);

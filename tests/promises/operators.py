@@ -127,7 +127,9 @@ class Operators(Observer):
             return
         self.has_moved = True
         if cli:
+            self.cli("queues", "pause", self.queue("plain"))
             self.cli("group", "move", self.queue("plain"), "even", self.queue("moved"))
+            self.cli("queues", "resume", self.queue("plain"))
         else:
             self.bulk("change", WAITING, {"queue": self.queue("moved")}, queue="plain", group="even")
         for job in self.select(UNFINISHED):  # Later jobs form a new group in the old queue.

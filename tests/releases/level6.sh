@@ -114,7 +114,9 @@ action_lists() {
   for number in 1 2 3 4; do named_job "$1.listed$number" --queue "$1.unlisted" --args "$number" --group list --group-ordered; done
   post jobs/cancel "{\"where\":{\"queue\":\"$1.unlisted\",\"state\":\"available\"}}"
   post jobs/retry "{\"where\":{\"queue\":\"$1.unlisted\",\"state\":\"cancelled\"}}"
+  "$kathikon" queues pause "$1.unlisted" || fail 'queues pause'
   "$kathikon" --yes group move "$1.unlisted" list "$1.listed" || fail 'group move'
+  "$kathikon" queues resume "$1.unlisted" || fail 'queues resume'
 }
 
 # ---- The SQS API ----

@@ -205,6 +205,7 @@ void check_result(struct world *world, const struct words *line, struct slice re
     case COMMAND_QUEUE_SET:
     case COMMAND_QUEUE_ATTRIBUTES:
     case COMMAND_QUEUE_PAUSE:
+    case COMMAND_GROUP_RESUME:
     case COMMAND_DELETE:
     case COMMAND_BATCH_DELETE:
     case COMMAND_SCHEDULE_DELETE:

@@ -5,25 +5,25 @@
 #include "client/cli/cli.h"
 
 /* Entries to include in a command's flag table. */
-#define JOB_FLAGS                                                                                  \
-    {"args", "TEXT", "job arguments", .text = &job_given.args},                                    \
-        {"queue", "NAME", "queue name (default: default)", .text = &job_given.queue},              \
-        {"priority", "N", "0 to 65535; higher runs first (default: 0)",                            \
-         .number = {INTO(job_given.job.priority), 0, UINT16_MAX}},                                 \
-        {"max-attempts", "N", "maximum attempts, including retries (default: the queue's, or 20)", \
-         .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                             \
-        {"lease", "DURATION", "time allowed between heartbeats (default: the queue's, or 30s)",    \
-         .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                    \
-        {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse,     \
-         .is_repeatable = true},                                                                   \
-        {"meta", "TEXT", "metadata passed to the handler, up to 4 KiB", .text = &job_given.meta},  \
-        {"unique", "KEY", "unique key: reject the job while another job holds this key",           \
-         .text = &job_given.job.unique_key},                                                       \
-        {"unique-until", "WHEN",                                                                   \
-         "hold the unique key until `start`, `done` (default), or a duration",                     \
-         .take = job_until_parse},                                                                 \
-    {                                                                                              \
-        "replace", .help = "run instead of the unique key's holder, or after it if it is running"  \
+#define JOB_FLAGS                                                                                 \
+    {"args", "TEXT", "job arguments", .text = &job_given.args},                                   \
+        {"queue", "NAME", "queue name (default: default)", .text = &job_given.queue},             \
+        {"priority", "N", "0 to 65535; higher runs first (default: 0)",                           \
+         .number = {INTO(job_given.job.priority), 0, UINT16_MAX}},                                \
+        {"max-attempts", "N", "maximum attempts (default: the queue's, or 20; 65535 if ordered)", \
+         .number = {INTO(job_given.job.max_attempts), 1, UINT16_MAX}},                            \
+        {"lease", "DURATION", "time allowed between heartbeats (default: the queue's, or 30s)",   \
+         .ms = {INTO(job_given.job.lease_ms), 1000, 86400000}},                                   \
+        {"tag", "TAG", "tag to search by; can be given up to 16 times", .take = job_tag_parse,    \
+         .is_repeatable = true},                                                                  \
+        {"meta", "TEXT", "metadata passed to the handler, up to 4 KiB", .text = &job_given.meta}, \
+        {"unique", "KEY", "unique key: reject the job while another job holds this key",          \
+         .text = &job_given.job.unique_key},                                                      \
+        {"unique-until", "WHEN",                                                                  \
+         "hold the unique key until `start`, `done` (default), or a duration",                    \
+         .take = job_until_parse},                                                                \
+    {                                                                                             \
+        "replace", .help = "run instead of the unique key's holder, or after it if it is running" \
     }
 
 /* The values parsed from JOB_FLAGS. */

@@ -2,7 +2,7 @@
  *
  * Each queue orders a group separately, and a move takes several writes. As soon as the first job of a
  * group has left, a worker could claim the second job in the old queue. The old queue must therefore be
- * paused, and its running ordered jobs must have finished. */
+ * paused. Its running ordered jobs must have finished, which feature level 10 does not check. */
 #ifndef KTH_CLIENT_CLI_SEARCH_MOVE_CHECK_H
 #define KTH_CLIENT_CLI_SEARCH_MOVE_CHECK_H
 

@@ -113,6 +113,12 @@ KTH_API KTH_MUST enum kth_status kth_group(struct kth_client *client, const char
                                            const char *group, struct kth_group_list **list_out);
 KTH_API void kth_group_list_free(struct kth_group_list *list);
 
+/* Ends the throttle that kth_snooze_with() has put on @group. The snoozed job keeps its own delay.
+ * Also returns KTH_OK if the group has no throttle. Returns KTH_ERR_NOT_FOUND if @queue does not exist,
+ * and KTH_ERR_VERSION below feature level 11. */
+KTH_API KTH_MUST enum kth_status kth_group_resume(struct kth_client *client, const char *queue,
+                                                  const char *group);
+
 struct kth_group_filter {
     struct kth_job_filter jobs;
     const char *group; /* NULL: any. */

@@ -163,7 +163,7 @@ struct kth_new_job {
     const void *args;
     size_t args_size;        /* At most 1 MiB. */
     uint16_t priority;       /* Jobs with higher priority run first. */
-    uint16_t max_attempts;   /* 0: the queue's setting, 20 by default. */
+    uint16_t max_attempts;   /* 0: the queue's setting, or else 20 (65,535 if ordered). */
     uint32_t lease_ms;       /* 0: the queue's setting, 30,000 by default. */
     uint64_t schedule_at_ms; /* When to run. Overrides schedule_in_ms. 0: not set. */
     uint64_t schedule_in_ms; /* Delay before running. 0: no delay. */

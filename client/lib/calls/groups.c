@@ -1,4 +1,4 @@
-/* groups.c - Lists the groups of a queue, and reads the rules of jobs and schedules. */
+/* groups.c - Lists and resumes groups, and reads the rules of jobs and schedules. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -103,6 +103,20 @@ enum kth_status kth_group(struct kth_client *client, const char *queue, const ch
 void kth_group_list_free(struct kth_group_list *list)
 {
     free(list);
+}
+
+enum kth_status kth_group_resume(struct kth_client *client, const char *queue, const char *group)
+{
+    struct command_group_resume resume;
+    struct call call;
+    enum kth_status status = client_begin_queue(client, queue, &resume.queue);
+    if (status != KTH_OK) return status;
+    if (group == NULL) return client_fail(client, KTH_ERR_MISUSE, "group is NULL");
+    status = client_group_filter(client, group, &resume.group);
+    if (status != KTH_OK) return status;
+    call_init(&call, KTH_COMMAND_BYTES_MAX);
+    command_encode_group_resume(&call.command, &resume);
+    return client_request_and_release(client, &call);
 }
 
 enum kth_status client_group_filter(struct kth_client *client, const char *group,

@@ -17,6 +17,7 @@
 #include "client/lib/spool/spool_order.h"
 #include "raft_fsm/base/text.h"
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_rules.h"
 #include "rpc/client/os.h"
 #include "rpc/json/job_format.h"
 #include "rpc/net/file_owner.h"
@@ -195,13 +196,22 @@ static bool is_written(const struct pending_job *job)
     return needs_spooling(job) && is_for_spool(job);
 }
 
+/* Returns why the cluster would reject @spec if it arrived now, or NULL. */
+static const char *job_error(struct job_spec spec)
+{
+    if (spec.queue.size == 0) spec.queue = slice_text("default");
+    const char *why = job_spec_error(&spec, UINT8_MAX);
+    if (why != NULL) return why;
+    bool is_late =
+        job_outlasts_expiry(spec.options, spec.schedule_at_ms, spec.schedule_in_ms, os_wall_ms());
+    return is_late ? WHY_OUTLASTS_EXPIRY : NULL;
+}
+
 /* Fails the jobs that would be spooled although the cluster would reject them. */
 static void jobs_validate(struct pending_job *jobs, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        struct job_spec spec = jobs[i].spec;
-        if (spec.queue.size == 0) spec.queue = slice_text("default");
-        const char *why = needs_spooling(&jobs[i]) ? job_spec_error(&spec, UINT8_MAX) : NULL;
+        const char *why = needs_spooling(&jobs[i]) ? job_error(jobs[i].spec) : NULL;
         if (why != NULL) pending_job_fail(&jobs[i], KTH_ERR_INVALID, why);
     }
 }

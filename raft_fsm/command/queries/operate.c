@@ -35,6 +35,7 @@ static bool operate_allows(const struct command *command)
     case COMMAND_RETRY:
     case COMMAND_RERUN:
     case COMMAND_QUEUE_PAUSE:
+    case COMMAND_GROUP_RESUME:
     case COMMAND_SCHEDULE_PAUSE:
     case COMMAND_SCHEDULE_RESUME:
     case QUERY_EVENTS:

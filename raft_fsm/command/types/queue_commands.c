@@ -2,6 +2,7 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job.h"
+#include "raft_fsm/command/job_rules.h"
 
 static_assert(KTH_PURGE_MAX == 1000, "texts");
 
@@ -50,6 +51,13 @@ enum kth_status validate_queue_pause(const struct command_queue_pause *pause, co
         return reject("the user name in 'by' must be at most 64 bytes of printable UTF-8", why);
     }
     return KTH_OK;
+}
+
+enum kth_status validate_group_resume(const struct command_group_resume *resume, const char **why)
+{
+    if (!text_is_queue_name(resume->queue)) return reject(WHY_QUEUE, why);
+    const char *reason = job_group_key_error(resume->group);
+    return reason == NULL ? KTH_OK : reject(reason, why);
 }
 
 static bool is_valid(const struct pause_result *pause)

@@ -26,6 +26,13 @@ struct command_queue_pause {
 };
 #define FIELDS_command_queue_pause(F) F(slice16, queue), F(slice16, reason), F(slice16, by)
 
+/* Ends a group's throttle, if it has one. The result has no body. */
+struct command_group_resume {
+    struct slice queue;
+    struct slice group;
+};
+#define FIELDS_command_group_resume(F) F(slice16, queue), F(slice16, group)
+
 /* The result of QUERY_PAUSE: who paused a queue, when and why. */
 struct pause_result {
     uint64_t since_ms; /* 0 if nothing was recorded. */

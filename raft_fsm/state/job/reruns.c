@@ -89,15 +89,16 @@ void reruns_add(struct fsm *fsm, uint32_t copy, uint32_t of)
     struct links old;
     struct links links = {{job_at(&fsm->jobs, copy)->id}};
     uint32_t kept = 1;
-    for (uint32_t i = 0, count = read_links(fsm, of, &old); i < count; i++) {
+    for (uint32_t i = 0, count = read_links(fsm, of, &old); i < count && kept < LINKS_MAX; i++) {
         uint32_t slot = find_copy(fsm, of, &old.ids[i]);
         /* A linked copy that is missing had completed. The new copy may have reused its id, so the
          * original's id, which no copy has, takes its place. */
         bool is_missing = slot == SLOT_NONE || slot == copy;
         uint8_t state = is_missing ? KTH_JOB_COMPLETED : job_at(&fsm->jobs, slot)->state;
         if (state == KTH_JOB_COMPLETED) {
-            links.ids[kept] = is_missing ? job_at(&fsm->jobs, of)->id : old.ids[i];
-            break;
+            links.ids[kept++] = is_missing ? job_at(&fsm->jobs, of)->id : old.ids[i];
+            /* An older copy counts again only if an operator deletes this one. */
+            if (is_missing || !fsm_has(fsm, FEATURE_INTENDED_EFFECTS)) break;
         }
         if (state < KTH_JOB_COMPLETED && kept < LINKS_MAX - 1) links.ids[kept++] = old.ids[i];
     }
@@ -111,10 +112,9 @@ void reruns_forget_copies(struct fsm *fsm, uint32_t slot)
     if (read_links(fsm, slot, &old) > 0) set_links(fsm, slot, &none);
 }
 
-void reruns_forget_if_failed(struct fsm *fsm, uint32_t slot)
+static void unlink_copy(struct fsm *fsm, const struct job *copy)
 {
-    const struct job *copy = job_at(&fsm->jobs, slot);
-    uint32_t original = copy->state == KTH_JOB_COMPLETED ? SLOT_NONE : reruns_original(fsm, copy);
+    uint32_t original = reruns_original(fsm, copy);
     if (original == SLOT_NONE) return;
     struct links old;
     struct links links = {0};
@@ -122,6 +122,17 @@ void reruns_forget_if_failed(struct fsm *fsm, uint32_t slot)
         if (!kth_id_equal(&old.ids[i], &copy->id)) links.ids[kept++] = old.ids[i];
     }
     set_links(fsm, original, &links);
+}
+
+void reruns_forget_if_failed(struct fsm *fsm, uint32_t slot)
+{
+    const struct job *copy = job_at(&fsm->jobs, slot);
+    if (copy->state != KTH_JOB_COMPLETED) unlink_copy(fsm, copy);
+}
+
+void reruns_forget_deleted(struct fsm *fsm, uint32_t slot)
+{
+    if (fsm_has(fsm, FEATURE_INTENDED_EFFECTS)) unlink_copy(fsm, job_at(&fsm->jobs, slot));
 }
 
 uint32_t reruns_newest(const struct fsm *fsm, uint32_t slot)

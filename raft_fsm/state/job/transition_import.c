@@ -129,10 +129,11 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
     job->lease_ms = or_else(from->lease_ms, or_else(settings->lease_ms, KTH_LEASE_MS_DEFAULT));
     job->priority = from->priority;
     job->attempts = from->attempts;
-    job->max_attempts = (uint16_t)or_else(from->max_attempts,
-                                          or_else(settings->max_attempts, KTH_ATTEMPTS_DEFAULT));
+    job->max_attempts = (uint16_t)or_else(from->max_attempts, settings->max_attempts);
     job->state = from->state;
     struct job_payload payload = payload_of(from);
+    if (job->max_attempts == 0)
+        job->max_attempts = transition_default_attempts(fsm, payload.options);
     stored_args_set(fsm, slot, job, &payload);
     if (job->state == KTH_JOB_COMPLETED) {
         job_set_result(job, &fsm->cow, slice_from(from->result));

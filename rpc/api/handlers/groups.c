@@ -1,4 +1,4 @@
-/* groups.c - The routes that list a queue's groups, by age or by size. */
+/* groups.c - The routes that list a queue's groups, by age or by size, and that end a throttle. */
 #include <stdlib.h>
 
 #include "rpc/api/bulk/list.h"
@@ -94,4 +94,25 @@ void groups_rank(struct api_request *request)
     scan->ranking.limit = page.limit;
     group_ranking_encode(&scan->ranking, request->names[0], api_command(request));
     api_call(request, on_ranking_page);
+}
+
+/* ---- Ending a throttle ---- */
+
+static void on_resumed(struct api_request *request)
+{
+    json_add_bool(api_object(request), "resumed", true);
+    api_respond_object(request, 200);
+}
+
+void group_resume(struct api_request *request)
+{
+    static const char *const keys[] = {"group"};
+    struct fields fields;
+    fields_init(&fields, request->body, keys, 1, &request->texts);
+    field_need(&fields, 0);
+    const struct command_group_resume resume = {.queue = request->names[0],
+                                                .group = field_text(&fields, 0, KTH_GROUP_KEY_MAX)};
+    if (api_reject_if_invalid(request, &fields.fault)) return;
+    command_encode_group_resume(api_command(request), &resume);
+    api_call(request, on_resumed);
 }

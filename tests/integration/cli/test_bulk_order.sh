@@ -42,6 +42,7 @@ keeps_order() { # QUEUE COMMAND...
 actions_keep_order() {
   ordered_jobs a $count | upload /v1/jobs >/dev/null
   ids=$(available a '{jobs: map({id})}')
+  quietly kathikon queues pause a
   keeps_order b kathikon group move a g b --yes
   keeps_order c kathikon queues redrive b --to c
   keeps_order d post change '{"where": {"state": "available", "queue": "c"}, "queue": "d"}'
@@ -106,6 +107,7 @@ passed 'a pause in a pipe unblocks an ordered group'
 # A scheduled job that moves first can become due in the new queue, and so overtake the available jobs.
 scheduled=$(ordered_jobs from 1 | kathikon enqueue --jsonl - --in 1h 2>/dev/null) || fail 'enqueue'
 ordered_jobs from $count | upload /v1/jobs >/dev/null
+quietly kathikon queues pause from
 keeps_order to kathikon group move from g to --yes
 moved_at() { # ID
   curl -sSf "$url/v1/jobs/$1" | jq 'select(.queue == "to") | .history[-1].at_ms'

@@ -110,6 +110,27 @@ prints 1 .retried --yes dead retry --group y
 prints '["y"]' '.jobs | map(.group)' jobs --queue dead
 passed 'lists and bulk actions select one group'
 
+# ---- A move keeps the order ----
+mapfile -t entries < <(for entry in 1 2 3; do kathikon enqueue w --queue moving --group a --group-ordered --tag "$entry"; done)
+rejected 1 'first run kathikon queues pause moving' --yes group move moving a moved
+work moving 1 'kathikon queues pause moving; kathikon --yes group move moving a moved 2>running; echo "exit code $?" >>running'
+expect_text running 'could overtake it'
+expect_text running 'exit code 1'
+rejected 1 'must move or finish first' --yes move --queue moving --tag 3 --to moved
+rejected 1 'must move or finish first' change "${entries[2]}" --queue moved
+prints 2 .moved --yes group move moving a moved
+passed 'no move overtakes a job of its group, and each command reports the rejection'
+
+# ---- Throttles ----
+for _ in 1 2; do kathikon enqueue w --queue throttled --group 'shop/7' >/dev/null; done
+work throttled 1 'exec kathikon snooze 1h --throttle group'
+prints '"rate"' '.groups[0].blocked_by' groups throttled
+prints true .resumed group resume throttled 'shop/7'
+prints null '.groups[0].blocked_by' groups throttled
+rejected 3 'no queue has that name' group resume unknown a
+rejected 1 'group must be' group resume throttled ''
+passed 'group resume ends a throttle'
+
 # ---- A redrive keeps the order ----
 kathikon queues set refunds --dead-letter-queue refunds-dead --dead-letter-after 1 >/dev/null
 kathikon queues set refunds-dead --backoff fixed --backoff-base 1h --backoff-cap 1h >/dev/null

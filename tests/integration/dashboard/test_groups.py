@@ -36,6 +36,17 @@ class GroupsTest(BrowserTest):
         self.until(lambda: self.text().count("ledger.post") == 2)
         self.check("jobs-group")
 
+    def test_a_button_ends_the_throttle_of_a_group(self):
+        for _ in range(2):
+            ask(FLEET, "POST", "jobs", {"worker": "crm.fetch", "queue": "throttled", "group": "shop/7"})
+        self.addCleanup(ask, FLEET, "POST", "queues/throttled/pause")
+        [job] = ask(FLEET, "POST", "jobs/claim", {"queues": ["throttled"]})["jobs"]
+        ask(FLEET, "POST", f"jobs/{job['id']}/snooze", {"token": job["token"], "delay_ms": 3600000, "throttle": "group"})
+        self.open(FLEET, "queues/throttled")
+        self.until_text("1 group: 0 ready, 1 blocked.")
+        self.find("[aria-label='End throttle: shop/7']").click()
+        self.until_text("1 group: 1 ready, 0 blocked.")
+
     def test_a_group_without_a_waiting_job_is_counted(self):
         ask(FLEET, "POST", "jobs", {"worker": "ledger.post", "queue": "single", "group": "a", "group_limit": 2, "lease_ms": 3600000})
         [job] = ask(FLEET, "POST", "jobs/claim", {"queues": ["single"]})["jobs"]

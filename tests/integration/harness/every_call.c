@@ -388,6 +388,11 @@ static enum kth_status do_group(struct one *one)
     return status;
 }
 
+static enum kth_status do_group_resume(struct one *one)
+{
+    return kth_group_resume(one->client, one->queue, "g");
+}
+
 static enum kth_status do_stats(struct one *one)
 {
     struct kth_stats stats;
@@ -410,6 +415,7 @@ const struct subject subjects[] = {
     {"checkpoint_load", WAITING, do_checkpoint_load, KTH_JOB_AVAILABLE},
     {"groups", WAITING, do_groups, KTH_JOB_AVAILABLE},
     {"group", WAITING, do_group, KTH_JOB_AVAILABLE},
+    {"group_resume", WAITING, do_group_resume, KTH_JOB_AVAILABLE},
     {"heartbeat", CLAIMED, do_heartbeat, KTH_JOB_EXECUTING},
     {"cancel", WAITING, do_cancel, KTH_JOB_CANCELLED},
     {"retry", DISCARDED, do_retry, KTH_JOB_AVAILABLE},

@@ -45,6 +45,15 @@ class DeclareTest(ApiTest):
         self.assertEqual(self.good(get(queue)), {**before, "completed_count": 7, "max_attempts": 0, "dead_letter_after": 4})
         self.assertEqual([self.good(get(schedule))[key] for key in ("cron", "paused")], ["@yearly", True])
 
+    def test_a_low_cap_never_defeats_a_declared_base(self):
+        self.declare({}, {"backoff": "fixed", "backoff_base_ms": 1, "backoff_cap_ms": 1})
+        for dry in True, False:
+            reply = post("/v1/declare", {"queues": {self.queue: {"backoff_base_ms": 10000, "backoff_cap_ms": 1}}, "dry": dry})
+            self.assertEqual((reply.status, b"backoff_cap_ms" in reply.raw), (400, True))
+        for wanted in {"queue": "changed"}, {}:
+            self.assertEqual(self.declare({}, {"backoff_base_ms": 10000}), wanted)
+        self.assertEqual(self.good(get(f"/v1/queues/{self.queue}"))["backoff_cap_ms"], 10000)
+
     def test_invalid_input_changes_nothing(self):
         self.declare({"old": RARELY})
         valid = {"prefix": self.prefix, "schedules": {"a": RARELY}, "queues": {self.queue: {"max_attempts": 3}}}

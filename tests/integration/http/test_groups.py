@@ -103,6 +103,28 @@ class WaitTest(ApiTest):
             self.good(post(f"/v1/jobs/{job['id']}/complete", {"token": job["token"]}))
         self.assertIn(f'kathikon_queue_empty_groups{{queue="{self.queue}"}} 2\n', get("/metrics").raw.decode())
 
+    def test_a_resume_wakes_a_claim_that_waits_for_a_throttled_group(self):
+        first, second = (self.make(group="shop/é") for _ in range(2))
+        self.good(post(f"/v1/jobs/{first}/snooze", {"token": self.claim()[0]["token"], "delay_ms": HOUR_MS, "throttle": "group"}))
+        claimed = self.while_it_waits(lambda: self.claim(wait_ms=60000),
+                                      lambda: self.good(post(f"/v1/queues/{self.queue}/groups/resume", {"group": "shop/é"})))
+        self.assertEqual([job["id"] for job in claimed], [second])
+        for body in {}, {"group": ""}, {"group": "g" * 129}:
+            self.assertEqual(post(f"/v1/queues/{self.queue}/groups/resume", body).status, 400)
+
+    def test_a_move_by_filter_counts_the_jobs_that_would_overtake_and_moves_the_other_groups(self):
+        for group in "aaabb":
+            self.make(group=group, group_ordered=True)
+        self.claim()
+        step = self.good(post("/v1/jobs/change", {"where": {"queue": self.queue, "state": "available"}, "queue": self.queue + ".slow"}))
+        self.assertEqual((step["done"], step["refused"]), (2, 2))
+        self.assertIn("must move or finish first", step["detail"])
+
+    def test_a_job_whose_delay_outlasts_its_expiry_is_rejected(self):
+        reply = post("/v1/jobs", {"worker": "w", "queue": self.queue, "expires_in_ms": 600000, "schedule_in_ms": HOUR_MS})
+        self.assertEqual(reply.status, 400)
+        self.assertIn("expires_in_ms must be longer", reply.raw.decode())
+
     def test_an_expired_job_is_cancelled_and_a_retry_lifts_its_expiry(self):
         job = self.make(expires_in_ms=1)
         shown = self.show(job, f"?wait_ms={HOUR_MS // 6}")

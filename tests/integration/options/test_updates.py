@@ -73,6 +73,9 @@ class QueueTest(UpdateTest):
         self.check_flags("--backoff-base 9s", {"backoff_base_ms": 9000})
         self.check_flags("--backoff-cap 0", {"backoff_cap_ms": 0})
 
+    def test_a_kept_cap_rises_to_a_new_base(self):
+        self.check_flags("--backoff-base 2h", {"backoff_base_ms": 7_200_000, "backoff_cap_ms": 7_200_000})
+
     def test_simultaneous_changes_of_different_settings_all_succeed(self):
         changes = {"backoff": "fixed", "backoff_base_ms": 9000, "backoff_cap_ms": 9000, "discarded_ms": DAY, "discarded_count": 5}
         flags = "--backoff fixed", "--backoff-base 9s", "--backoff-cap 9s", "--keep-discarded 1d", "--keep-discarded 5"

@@ -112,7 +112,9 @@ class Transfers(unittest.TestCase):
                 self.cli("queues redrive dead")
                 self.dump_for_new_node()
                 self.cli("cluster load dump")
+                self.cli("queues pause main")
                 self.cli("group move main g other")
+                self.cli("queues resume main")
                 self.assertEqual(self.drain(queue="other"), [1, 2, 3, 4])
 
     def test_a_delete_takes_a_whole_chain_but_no_other_cancelled_job(self):

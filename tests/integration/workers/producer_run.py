@@ -198,6 +198,10 @@ class ProducerRun:
         await self.enqueue_each(spool_jobs.INVALID, "invalid")
         expect(not self.spooled(), "the spool has an invalid job")
 
+    async def step_late_jobs(self):
+        await self.enqueue_each(spool_jobs.LATE, "invalid")
+        expect(not self.spooled(), "the spool has a job that could never run")
+
     async def step_mixed_bulk(self):
         self.send("bulk", self.job(), spool_jobs.INVALID[0], self.job())
         await self.outcome("invalid")

@@ -46,6 +46,8 @@ VALID = [job(f"valid {number}", **fields) for number, fields in enumerate([
      "unique": "all", "unique_until": 8000, "replace": True, "after": [FIRST], "if_failed": "run", "group": "all",
      "group_ordered": True, "group_rate": [9, 10], "expires_at": YEAR_2100 + 11},
 ])]
+# A node rejects these jobs only from feature level 11 on.
+LATE = [job("late delay", expires_in=60, delay=60), job("late time", expires_in=60, at=YEAR_2100)]
 INVALID = [job(f"invalid {number}", **fields) for number, fields in enumerate([
     {"queue": "two words"}, {"queue": "q" * 129}, {"queue": "é"},
     {"task": ""}, {"task": "é" * 128}, {"task": "a\n"}, {"args": {"a": "x" * (ARGS_ROOM + 1)}},

@@ -244,6 +244,7 @@ static bool is_allowed(struct sim *sim, const struct span *span, const struct co
     case COMMAND_CHANGE: return may_change(sim, span, &command->change);
     case COMMAND_QUEUE_ATTRIBUTES: return may_set_attributes(span, &command->queue_attributes);
     case COMMAND_QUEUE_SET: return may(span, MANAGE, command->queue_set.queue);
+    case COMMAND_GROUP_RESUME: return may(span, MANAGE, command->group_resume.queue);
     case COMMAND_QUEUE_DELETE: return may(span, MANAGE, command->queue_name.queue);
     case COMMAND_QUEUE_PURGE: return may(span, MANAGE, command->queue_purge.queue);
     case COMMAND_DEAD: return may(span, MANAGE, command->dead.filter.queue);

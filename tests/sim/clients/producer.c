@@ -201,8 +201,11 @@ static void answered(struct actor *actor, const struct result_header *header)
         /* A dependency may be gone, or be the holder that the job would replace. */
         bool alone = job->after_count > 0 && (item.status == KTH_ERR_NOT_FOUND ||
                                               (item.status == KTH_ERR_INVALID && job->key != 0));
+        /* I26 checks whether the job would really expire before it is due. */
+        bool is_late =
+            item.status == KTH_ERR_INVALID && job->expires_in_ms != 0 && job->schedule_in_ms != 0;
         if (item.status != KTH_OK && item.status != KTH_ERR_EXISTS &&
-            item.status != KTH_ERR_DUPLICATE && !alone) {
+            item.status != KTH_ERR_DUPLICATE && !alone && !is_late) {
             sim_fail(actor->sim, "I1", "a job was refused: %s", kth_status_name(item.status));
         }
     }

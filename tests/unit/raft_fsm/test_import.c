@@ -272,6 +272,27 @@ TEST(from_level_6_on_a_message_in_flight_has_no_default_limit)
     buffer_release(&options);
 }
 
+TEST(from_level_11_on_an_ordered_job_without_a_limit_gets_the_most_attempts)
+{
+    struct pair *pair = *state;
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_group_put(&options, &(struct job_group){.key = slice_text("g"), .ordered = true});
+    (void)start(pair->old, 1);
+    struct job_export export = export_of(pair, 1);
+    export.job.options = (struct kth_bytes){options.data, options.size};
+    export.job.max_attempts = 0;
+    assert_int_equal(import(pair, &export), IMPORT_STORED);
+    assert_int_equal(fx_job(pair->new, 1)->max_attempts, KTH_ATTEMPTS_DEFAULT);
+
+    command_encode_level(fx_next(pair->new), &(struct command_level){.level = FEATURE_KEPT_ORDER});
+    assert_int_equal(fx_apply(pair->new), KTH_OK);
+    export.job.id = fx_id(2);
+    assert_int_equal(import(pair, &export), IMPORT_STORED);
+    assert_int_equal(fx_job(pair->new, 2)->max_attempts, KTH_ATTEMPTS_MAX);
+    buffer_release(&options);
+}
+
 TEST(a_unique_key_neither_keeps_a_job_out_nor_replaces_its_holder)
 {
     struct pair *pair = *state;

@@ -60,5 +60,7 @@ export function findProblem({args, meta, ...options}) {
     if (needs[field] && !body[needs[field]] && value !== false && value !== "done") return `${needs[field]}: is required with ${field}`;
     if (excludes[field] && body[excludes[field]]) return `${field}: cannot be combined with ${excludes[field]}`;
   }
+  const delayMs = Number(body.schedule_at_ms) ? body.schedule_at_ms - Date.now() : Number(body.schedule_in_ms);
+  if (body.expires_in_ms && delayMs >= body.expires_in_ms) return "expires_in_ms: must be longer than the job's delay, because it counts from the enqueue";
   return null;
 }

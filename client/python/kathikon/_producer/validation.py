@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -94,4 +95,7 @@ def find_problem(body: Mapping[str, Any]) -> str | None:
             return f"{NEEDS[field]}: is required with {field}"
         if field in EXCLUDES and body.get(EXCLUDES[field]):
             return f"{field}: cannot be combined with {EXCLUDES[field]}"
+    delay_ms = body["schedule_at_ms"] - time.time() * 1000 if body.get("schedule_at_ms") else body.get("schedule_in_ms", 0)
+    if "expires_in_ms" in body and delay_ms >= body["expires_in_ms"]:
+        return "expires_in_ms: must be longer than the job's delay, because it counts from the enqueue"
     return None

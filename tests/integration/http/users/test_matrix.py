@@ -72,6 +72,7 @@ POST   /v1/queues/resume                      -xxx.xxxxx..-.  {{"queues": ["a"]}
 GET    /v1/queues/a                           -.xx.?xx?...-.
 GET    /v1/queues/a/groups                    -.xx.?xx?...-.
 GET    /v1/queues/a/groups/largest            -.xx.?xx?...-.
+POST   /v1/queues/a/groups/resume             -xxx.xxxxx..-.  {{"group": "g"}}
 GET    /v1/causes                             -.xx..xx....-.
 PATCH  /v1/queues/a                           -xxx.xxxxx..-x  {{"lease_ms": 30000}}
 DELETE /v1/queues/a                           -xxx.xxxxx..-x

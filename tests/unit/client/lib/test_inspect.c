@@ -1,5 +1,7 @@
 /* test_inspect.c - Tests the operator calls against a scripted node: fields are sent unchanged,
  * and purges and dead-letter actions resume where they stopped. */
+#include <kathikon/groups.h>
+
 #include "client/lib/calls/paused_queues.h"
 #include "tests/support/fake_server.h"
 #include "tests/support/test.h"
@@ -92,6 +94,10 @@ static void node(struct fake_server *server, const struct fake_request *request,
         expect(script, slice_equal(command.queue_pause.reason, slice_text("it moves")));
         answer_queue(to);
         break;
+    case COMMAND_GROUP_RESUME:
+        expect(script, slice_equal(command.group_resume.queue, slice_text("mail")) &&
+                           slice_equal(command.group_resume.group, slice_text("shop 7")));
+        break;
     case QUERY_PAUSE:
         pause_result_encode(to, &(struct pause_result){.since_ms = 5,
                                                        .reason = slice_text("it moves"),
@@ -133,6 +139,14 @@ static int teardown(void **state)
     kth_client_close(client, 20);
     fake_server_free(server);
     return script.wrong == 0 ? 0 : -1;
+}
+
+TEST(a_group_is_resumed_by_its_queue_and_key)
+{
+    assert_int_equal(kth_group_resume(client, "mail", "shop 7"), KTH_OK);
+    assert_int_equal(kth_group_resume(client, "mail", ""), KTH_ERR_INVALID);
+    assert_int_equal(kth_group_resume(client, "mail", NULL), KTH_ERR_MISUSE);
+    assert_int_equal(script.calls, 1);
 }
 
 TEST(a_pause_has_a_reason_and_tells_who_gave_it)

@@ -19,6 +19,7 @@ static const struct expected {
     {COMMAND_RERUN, "command=rerun job="},
     {COMMAND_QUEUE_SET, "command=queue_set queue="},
     {COMMAND_QUEUE_PAUSE, "command=queue_pause queue="},
+    {COMMAND_GROUP_RESUME, "command=group_resume queue="},
     {COMMAND_QUEUE_ATTRIBUTES, "command=queue_attributes queue="},
     {COMMAND_QUEUE_DELETE, "command=queue_delete queue="},
     {COMMAND_QUEUE_PURGE, "command=queue_purge queue="},

@@ -20,6 +20,13 @@ void example_enqueue_rules(struct buffer *to)
     buffer_release(&options);
 }
 
+void example_group_resume(struct buffer *to)
+{
+    const struct command_group_resume resume = {.queue = slice_text("mail"),
+                                                .group = slice_text(KEY)};
+    command_encode_group_resume(to, &resume);
+}
+
 static struct query_search filtered_search(void)
 {
     return (struct query_search){

@@ -77,6 +77,7 @@
     X(change)               \
     X(queue_set)            \
     X(queue_pause)          \
+    X(group_resume)         \
     X(import)               \
     X(split)                \
     X(lost_member)          \

@@ -57,8 +57,18 @@ defmodule Kathikon.Validation do
         body[@excludes[field]] -> {field, "cannot be combined with #{@excludes[field]}"}
         true -> nil
       end
-    end)
+    end) || expiry_problem(body)
   end
+
+  defp expiry_problem(%{"expires_in_ms" => expires_in} = body) when is_number(expires_in) do
+    at = body["schedule_at_ms"] || 0
+    delay = if at == 0, do: body["schedule_in_ms"] || 0, else: at - System.os_time(:millisecond)
+
+    if delay >= expires_in,
+      do: {"expires_in_ms", "must be longer than the job's delay, because it counts from the enqueue"}
+  end
+
+  defp expiry_problem(_), do: nil
 
   defp advice("id"), do: "; for any other value, use the option key"
   defp advice(_), do: ""

@@ -15,10 +15,15 @@ module Kathikon
           return "#{NEEDS[field]}: is required with #{field}" if NEEDS[field] && !body[NEEDS[field]] && ![false, "done"].include?(body[field])
           return "#{field}: cannot be combined with #{EXCLUDES[field]}" if body[EXCLUDES[field]]
         end
-        nil
+        "expires_in_ms: must be longer than the job's delay, because it counts from the enqueue" if expires_first?(body)
       end
 
       private
+
+      def expires_first?(body)
+        at, delay, expires_in = body.values_at("schedule_at_ms", "schedule_in_ms", "expires_in_ms").map(&:to_i)
+        expires_in.positive? && (at.zero? ? delay : at - (Time.now.to_f * 1000)) >= expires_in
+      end
 
       def within?(value, low, high) = value.is_a?(Numeric) && value.between?(low, high) && (value % 1).zero?
       def matches?(value, pattern) = value.is_a?(String) && value.match?(pattern)
