@@ -34,6 +34,10 @@ static inline bool waits_for_first_claim(const struct job *job)
 /* Returns true if @job was cancelled as replaced and has a link, which is stored in *@link_out. */
 bool key_rules_find_successor(const struct job *job, struct job_link *link_out);
 
+/* Returns the job that stands for the job @id after any replacements. If the chain of links is long or
+ * broken, that is whichever job stands for the key now. */
+struct kth_id key_rules_successor(const struct fsm *fsm, struct kth_id id);
+
 /* Returns @options with each dependency on a relayed duplicate changed to one on its holder, and each
  * dependency on a replaced job to one on its successor. The result may be stored in the empty buffer @memory. */
 struct slice key_rules_await_holders(const struct fsm *fsm, struct slice options,

@@ -1,6 +1,5 @@
 #include "raft_fsm/command/job_export.h"
 
-#include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/job_record.h"
 
 /* The kinds of extra. These numbers are stored in dumps, so they are never changed or reused. */
@@ -10,6 +9,7 @@ enum extra {
     EXTRA_WAITS_FOR = 3,    /* A u64. */
     EXTRA_HOLDS_GROUP = 4,  /* No bytes. */
     EXTRA_CHECKPOINT = 6,   /* 1 to KTH_CHECKPOINT_MAX bytes. */
+    EXTRA_LINK = 7,         /* The value of JOB_OPTION_LINK. */
 };
 
 #define EXTRAS_BYTES_MAX (128u + KTH_CHECKPOINT_MAX)
@@ -30,6 +30,7 @@ static void put_number(struct buffer *to, enum extra kind, uint64_t number)
 void job_export_encode(struct buffer *to, const struct job_export *export)
 {
     struct buffer extras;
+    uint8_t link[JOB_LINK_BYTES];
     buffer_init(&extras, EXTRAS_BYTES_MAX);
     if (export->version == JOB_EXPORT_VERSION) {
         put_number(&extras, EXTRA_CONTENT_HASH, export->content_hash);
@@ -37,6 +38,7 @@ void job_export_encode(struct buffer *to, const struct job_export *export)
         put_number(&extras, EXTRA_WAITS_FOR, export->waits_for);
         if (export->holds_group) put_extra(&extras, EXTRA_HOLDS_GROUP, slice_of(NULL, 0));
         if (export->checkpoint.size > 0) put_extra(&extras, EXTRA_CHECKPOINT, export->checkpoint);
+        if (export->has_link) put_extra(&extras, EXTRA_LINK, job_link_encode(&export->link, link));
     }
     if (extras.failed) to->failed = true;
     job_record_put(to, &export->job, export->version, buffer_slice(&extras));
@@ -64,6 +66,11 @@ static enum kth_status read_extra(uint8_t kind, struct slice value, struct job_e
     case EXTRA_CHECKPOINT:
         export->checkpoint = value;
         return value.size >= 1 && value.size <= KTH_CHECKPOINT_MAX ? KTH_OK : KTH_ERR_FORMAT;
+    case EXTRA_LINK:
+        if (value.size != JOB_LINK_BYTES) return KTH_ERR_FORMAT;
+        export->has_link = true;
+        export->link = job_link_decode(value);
+        return export->link.kind <= LINK_BATCH ? KTH_OK : KTH_ERR_VERSION;
     default: return KTH_ERR_VERSION;
     }
 }
@@ -104,6 +111,26 @@ bool job_export_is_follower(const struct job_export *export)
     bool is_retried =
         job->history_count > 0 && job->history[job->history_count - 1].event == KTH_EVENT_RETRIED;
     return job->token == 0 || (is_retried && unique.until != KTH_UNIQUE_START);
+}
+
+bool job_export_is_linked(const struct job_export *export)
+{
+    if (!export->has_link) return false;
+    if (export->job.state == KTH_JOB_CANCELLED) return !link_is_restart(&export->link);
+    return export->job.state == KTH_JOB_SCHEDULED && export->link.kind < LINK_NEEDS;
+}
+
+bool job_export_awaits_link(const struct job_export *export)
+{
+    const struct job_link *link = &export->link;
+    return job_export_is_linked(export) && !kth_id_is_zero(&link->id) && link->kind != LINK_BATCH &&
+           (link->resumes || export->job.state == KTH_JOB_SCHEDULED);
+}
+
+bool job_export_needs_link(const struct job_export *export)
+{
+    return job_export_is_linked(export) && export->job.state == KTH_JOB_SCHEDULED &&
+           (export->link.kind != LINK_SHARES || !job_export_is_follower(export));
 }
 
 enum kth_status job_export_decode(struct slice record, struct job_export *export_out)

@@ -9,6 +9,7 @@
 
 #include "raft_fsm/base/buffer.h"
 #include "raft_fsm/command/job.h"
+#include "raft_fsm/command/job_options.h"
 
 #define JOB_EXPORT_VERSION 2u
 
@@ -19,7 +20,9 @@ struct job_export {
     uint64_t content_hash; /* Identifies a repeated enqueue of the job. 0 if unknown. */
     bool holds_key;        /* The job holds its unique key. */
     bool holds_group;      /* The job is the holder of its ordered group. */
-    uint64_t waits_for;    /* Bit i is set if the job still waits for its i-th dependency. */
+    uint64_t waits_for;    /* Bit i is set if the job's i-th dependency is unmet. */
+    bool has_link;         /* Since feature level 11. The link need not fit the job's state. */
+    struct job_link link;
     struct slice checkpoint;
 };
 
@@ -36,7 +39,16 @@ enum kth_status job_export_decode(struct slice record, struct job_export *export
 void job_export_estimate(struct job_export *export);
 
 /* Returns true if the job waits for the holder of its unique key, because it has neither started nor
- * taken the key. The record does not name the holder, so that earlier releases can read it. */
+ * taken the key. This is how a record without a link marks a follower. */
 bool job_export_is_follower(const struct job_export *export);
+
+/* Returns true if the job has a link that fits its state, which an operator may have edited. */
+bool job_export_is_linked(const struct job_export *export);
+
+/* Returns true if the job can be stored with its link only after the job that the link names. */
+bool job_export_awaits_link(const struct job_export *export);
+
+/* Returns true if the job could run without its link, although that link forbids it. */
+bool job_export_needs_link(const struct job_export *export);
 
 #endif

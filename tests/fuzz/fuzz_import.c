@@ -64,6 +64,7 @@ static void make_options(struct run *run, struct job_export *export)
     const struct kth_id ids[2] = {some_id(run), some_id(run)};
     struct job_unique unique = {.key = slice_text((has & 2) != 0 ? "a" : "b"),
                                 .until = (uint8_t)(KTH_UNIQUE_START + below(run, 3))};
+    unique.replace = ids[0].bytes[0] % 2;
     if (unique.until == KTH_UNIQUE_SPAN) unique.span_ms = 3000;
     buffer_clear(&run->options);
     if ((has & 1) != 0) job_unique_put(&run->options, &unique);
@@ -75,6 +76,15 @@ static void make_options(struct run *run, struct job_export *export)
     }
     if ((has & 16) != 0) job_option_put(&run->options, JOB_OPTION_NAMESPACE, slice_text("q*"));
     export->holds_key = (has & 32) != 0;
+    export->has_link = (has & 64) != 0;
+    if (export->has_link) {
+        export->link.kind = (enum link_kind)below(run, LINK_BATCH + 1);
+        export->link.resumes = (has & 128) != 0;
+        if (below(run, 8) != 0) export->link.id = some_id(run);
+        /* Links fit only two states, which would otherwise be rare. */
+        uint8_t state = below(run, 8);
+        if (state != 0) export->job.state = state < 4 ? KTH_JOB_SCHEDULED : KTH_JOB_CANCELLED;
+    }
     export->job.options = (struct kth_bytes){run->options.data, run->options.size};
 }
 
@@ -168,7 +178,11 @@ static void encode_step(struct run *run)
     switch (below(run, 16)) {
     case 0: command_encode_split(to, &split); break;
     case 1: command_encode_claim(to, &claim); break;
-    case 2: command_encode_retry(to, &(struct command_retry){.id = some_id(run)}); break;
+    case 2:
+    case 7:
+        command_encode_retry(to, &(struct command_retry){.id = some_id(run)});
+        command_set_strict(to, run->index % 2 != 0);
+        break;
     case 3: command_encode_cancel(to, &(struct command_cancel){.id = some_id(run)}); break;
     case 4: command_encode_delete(to, &(struct command_delete){.id = some_id(run)}); break;
     case 5:
@@ -214,6 +228,7 @@ static void check_export(struct run *run)
     struct result_header result;
     struct job_export export;
     command_encode_query_export(&run->command, &(struct query_export){.id = some_id(run)});
+    query_want_links(&run->command, true);
     buffer_clear(&run->scratch);
     fsm_query(run->fsm, buffer_slice(&run->command), NULL, &run->scratch);
     buffer_clear(&run->command);

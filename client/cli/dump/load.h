@@ -77,6 +77,8 @@ struct load {
     /* Ids of the dump's finished jobs, except in a merge, where the cluster compares the states. */
     struct buffer finished_ids;
     uint64_t timed_keys; /* Finished jobs with a live timed key, if the user cannot import them. */
+    uint64_t linked;     /* Jobs that only their link keeps from running. */
+    bool drops_links;    /* The cluster's feature level has no links. */
 
     struct buffer callbacks;    /* The lost callback jobs that have not been reported yet. */
     size_t callbacks_compacted; /* The size of `callbacks` when it last had no duplicates. */
@@ -202,8 +204,8 @@ int load_held_retry(struct load *load);
 /* ---- load_sort.c ---- */
 
 /* Sorts the deferred jobs so that each follows its dependencies, and returns the status. LOAD_LAST
- * gets the reverse order, so that a merge holds a job before it holds that job's dependency. The
- * cluster would otherwise treat the held dependency as failed, and cancel or run the job. */
+ * gets the unfinished jobs last and in reverse, so that a merge holds a job before it holds that job's
+ * dependency. The cluster would otherwise treat the held dependency as failed, and cancel or run the job. */
 enum kth_status load_sort_deferred(struct load *load);
 
 /* ---- load_settings.c ---- */

@@ -9,13 +9,14 @@
 struct vertex {
     struct kth_id id;
     uint8_t flags;
+    uint32_t rank; /* 0 until load_graph_rank() reaches the job. */
 };
 
-enum edge_kind { EDGE_AWAITED, EDGE_RESULT, EDGE_MEMBER, EDGE_ORIGINAL };
+enum edge_kind { EDGE_AWAITED, EDGE_RESULT, EDGE_MEMBER, EDGE_ORIGINAL, EDGE_STOPPED };
 
 struct edge {
     struct kth_id from;
-    struct kth_id to; /* The upstream job. */
+    struct kth_id to; /* The upstream job, or with EDGE_STOPPED, the job that resumes. */
     uint64_t seq;     /* Orders the members of a batch. */
     enum edge_kind kind;
 };
@@ -45,9 +46,9 @@ void load_graph_release(struct load_graph *graph)
     buffer_release(&graph->redos);
 }
 
-void load_graph_add_job(struct load_graph *graph, const struct kth_id *id, int state)
+void load_graph_add_job(struct load_graph *graph, const struct kth_id *id, int state, bool is_keyed)
 {
-    struct vertex job = {.id = *id};
+    struct vertex job = {.id = *id, .flags = is_keyed ? GRAPH_KEYED : 0};
     if (state < KTH_JOB_COMPLETED) job.flags = GRAPH_UNFINISHED;
     if (state == KTH_JOB_COMPLETED) job.flags = GRAPH_COMPLETED;
     buffer_put(&graph->jobs, &job, sizeof(job));
@@ -85,6 +86,12 @@ void load_graph_add_edges(struct load_graph *graph, const struct job_import *imp
     }
     if (kth_job_rerun_of(job, &other)) {
         add_edge(graph, (struct edge){job->id, other, 0, EDGE_ORIGINAL});
+    }
+    bool is_cancelled = job->state == KTH_JOB_CANCELLED;
+    graph->has_links |= export->has_link || (is_cancelled && export->waits_for != 0);
+    if (job_export_awaits_link(export)) {
+        add_edge(graph, (struct edge){job->id, export->link.id, 0, EDGE_AWAITED});
+        if (is_cancelled) add_edge(graph, (struct edge){export->link.id, job->id, 0, EDGE_STOPPED});
     }
     add_redo(graph, job, replaces_original);
     if (!kth_id_is_zero(&import->batch)) {
@@ -242,9 +249,10 @@ bool load_graph_select(struct load_graph *graph, enum graph_flag roots, bool wit
     for (size_t i = 0; i < count; i++) {
         jobs[i].flags &= (uint8_t) ~(GRAPH_NEEDED | GRAPH_VISITED);
     }
+    unsigned wanted = graph->has_links ? (unsigned)roots | GRAPH_KEYED : (unsigned)roots;
     for (size_t i = 0; i < count; i++) {
         bool can_run = (jobs[i].flags & (GRAPH_UNFINISHED | GRAPH_COMPLETED)) != GRAPH_COMPLETED;
-        if (can_run && (jobs[i].flags & roots) != 0) {
+        if (can_run && (jobs[i].flags & wanted) != 0) {
             visit(graph, &jobs[i].id, with_results, &stack);
         }
     }
@@ -257,6 +265,41 @@ bool load_graph_select(struct load_graph *graph, enum graph_flag roots, bool wit
     bool has_memory = !stack.failed;
     buffer_release(&stack);
     return has_memory;
+}
+
+/* A job on the stack of load_graph_rank(), and the last of its edges that was followed. */
+struct frame {
+    struct vertex *job;
+    const struct edge *edge;
+};
+
+static void push_unranked(struct buffer *stack, struct vertex *job)
+{
+    if (job == NULL || job->rank != 0) return;
+    job->rank = UINT32_MAX; /* This ends a cycle, which only an edited dump can have. */
+    buffer_put(stack, &(struct frame){.job = job}, sizeof(struct frame));
+}
+
+uint32_t load_graph_rank(struct load_graph *graph, const struct kth_id *id)
+{
+    struct vertex *job = job_find(graph, id);
+    struct buffer stack;
+    if (job == NULL) return UINT32_MAX;
+    buffer_init(&stack, SIZE_MAX);
+    push_unranked(&stack, job);
+    while (stack.size > 0 && !stack.failed) {
+        struct frame *top = (struct frame *)(void *)(stack.data + stack.size) - 1;
+        top->edge = edge_next(graph, &top->job->id, top->edge);
+        if (top->edge == NULL) {
+            top->job->rank = ++graph->ranked;
+            stack.size -= sizeof(*top);
+        } else if (top->edge->kind == EDGE_AWAITED) {
+            push_unranked(&stack, job_find(graph, &top->edge->to));
+        }
+    }
+    uint32_t rank = stack.failed ? 0 : job->rank;
+    buffer_release(&stack);
+    return rank;
 }
 
 bool load_graph_has_results(const struct load_graph *graph, const struct kth_id *id)

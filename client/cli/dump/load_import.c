@@ -76,12 +76,16 @@ static bool lacks_dependency(const struct load *load, size_t index)
     return false;
 }
 
-/* Removes the dependencies that a dry run would have stored from those that @export waits for,
- * because the cluster would not find them. */
+/* Removes the dependencies and the link of @export that lead to jobs which a dry run would have stored,
+ * because the cluster would not find those jobs. */
 static void assume_dependencies(const struct load *load, struct job_export *export)
 {
     struct job_after after;
     memset(relies[load->count], 0, sizeof(*relies));
+    if (job_export_awaits_link(export) &&
+        (is_assumed(load, &export->link.id) || rely_on(load, &export->link.id))) {
+        export->has_link = false;
+    }
     if (!job_after_find(slice_of(export->job.options.data, export->job.options.size), &after)) {
         return;
     }
@@ -175,6 +179,7 @@ enum kth_status load_import_add(struct load *load)
             !link_reruns(load, &job.export, &relinked)) {
             status = load_out_of_memory();
         }
+        if (load->drops_links) job.export.has_link = false;
         assume_dependencies(load, &job.export);
         /* The cluster does not apply the rules of a merge to a job without a source. */
         import_add(&call.command, load->pass == LOAD_FORGOTTEN ? 0 : job.source, &job.export);
@@ -198,6 +203,11 @@ static enum kth_status take_row(struct load *load, size_t index, const struct im
     }
     if (row->status != KTH_OK) {
         return load_rejected(load, &ids[index], (enum kth_status)row->status, row->text);
+    }
+    if (row->text.size > 0) {
+        char job[KTH_ID_TEXT_SIZE];
+        kth_id_format(&ids[index], job);
+        cli_message("warning: job %s %.*s", job, (int)row->text.size, (const char *)row->text.data);
     }
     load_count(load, &load->lines[index], &ids[index], (enum import_outcome)row->outcome);
     return KTH_OK;

@@ -1,8 +1,7 @@
 /* load_sort.c - Sorts the deferred jobs of `kathikon cluster load` topologically.
  *
- * A cluster stores a job only after that job's dependencies, so the seq in a job's record is a
- * topological order. In that order, one pass stores a dependency chain of any length. Jobs without a
- * record have no seq, and may need one pass for each link of their chain. */
+ * In that order, one pass stores a chain of any length. Jobs keep the order of the seqs in their records,
+ * except that a link can name a newer job, which then comes first. */
 #include <stdlib.h>
 
 #include "client/cli/dump/load.h"
@@ -10,8 +9,10 @@
 
 /* A line of the file that is being sorted. */
 struct entry {
-    uint64_t seq;
+    uint64_t place; /* First the job's seq, and then its rank. */
     off_t offset;
+    struct kth_id id;
+    bool is_finished;
 };
 
 struct sorter {
@@ -21,11 +22,11 @@ struct sorter {
     struct buffer entries;
 };
 
-static int by_seq(const void *a, const void *b)
+static int by_place(const void *a, const void *b)
 {
     const struct entry *left = a;
     const struct entry *right = b;
-    if (left->seq != right->seq) return left->seq < right->seq ? -1 : 1;
+    if (left->place != right->place) return left->place < right->place ? -1 : 1;
     return (left->offset > right->offset) - (left->offset < right->offset);
 }
 
@@ -39,36 +40,53 @@ static bool read_line(struct sorter *sorter, off_t offset, struct slice *object_
     return true;
 }
 
-/* Returns the seq of the job @object, or 0 if the job has no readable record. */
-static uint64_t seq_of(struct slice object)
+/* Returns the entry for the job @object at @offset. A job without a readable record has the seq 0. */
+static struct entry entry_of(struct slice object, off_t offset)
 {
-    struct job_import job;
+    struct job_import import;
     struct field_error ignored;
-    bool is_valid = job_import_read(object, JOB_FORMAT_DUMP, &job, &ignored);
-    uint64_t seq = is_valid ? job.export.job.seq : 0;
-    job_import_release(&job);
-    return seq;
+    struct entry entry = {.offset = offset};
+    if (job_import_read(object, JOB_FORMAT_DUMP, &import, &ignored)) {
+        const struct kth_job *job = &import.export.job;
+        entry = (struct entry){job->seq, offset, job->id, job->state >= KTH_JOB_COMPLETED};
+    }
+    job_import_release(&import);
+    return entry;
 }
 
-/* Copies the @count lines of the sorter's file to @to in order. Returns false on an error. */
-static bool copy_sorted(struct sorter *sorter, size_t count, bool is_reversed,
-                        struct temporary_file *to)
+/* Sorts the @count @entries for the current pass. Returns false if memory runs out. */
+static bool sort(struct load *load, struct entry *entries, size_t count)
 {
+    if (count == 0) return true;
+    qsort(entries, count, sizeof(*entries), by_place);
+    for (size_t i = 0; i < count; i++) {
+        uint32_t rank = load_graph_rank(&load->graph, &entries[i].id);
+        if (rank == 0) return false;
+        bool is_reversed = load->pass == LOAD_LAST && !entries[i].is_finished;
+        entries[i].place = is_reversed ? UINT64_MAX - rank : rank;
+    }
+    qsort(entries, count, sizeof(*entries), by_place);
+    return true;
+}
+
+/* Copies the lines of the sorter's file to load->deferred in order. Returns false on an error. */
+static bool copy_sorted(struct load *load, struct sorter *sorter)
+{
+    size_t count = load->deferred_count;
     struct slice object;
     off_t offset = 0;
     for (size_t i = 0; i < count; i++) {
         if (!read_line(sorter, offset, &object)) return false;
-        const struct entry entry = {.seq = seq_of(object), .offset = offset};
+        const struct entry entry = entry_of(object, offset);
         buffer_put(&sorter->entries, &entry, sizeof(entry));
         offset += (off_t)object.size + 1;
     }
     if (sorter->entries.failed) return false;
     struct entry *entries = (struct entry *)(void *)sorter->entries.data;
-    if (count > 0) qsort(entries, count, sizeof(*entries), by_seq);
+    if (!sort(load, entries, count)) return false;
     for (size_t i = 0; i < count; i++) {
-        offset = entries[is_reversed ? count - 1 - i : i].offset;
-        if (!read_line(sorter, offset, &object)) return false;
-        if (temporary_file_append(to, object) != KTH_OK) return false;
+        if (!read_line(sorter, entries[i].offset, &object)) return false;
+        if (temporary_file_append(&load->deferred, object) != KTH_OK) return false;
     }
     return true;
 }
@@ -78,8 +96,7 @@ enum kth_status load_sort_deferred(struct load *load)
     struct sorter sorter = {.file = load->deferred};
     buffer_init(&sorter.entries, SIZE_MAX);
     load->deferred = (struct temporary_file){.stream = NULL};
-    bool is_sorted =
-        copy_sorted(&sorter, load->deferred_count, load->pass == LOAD_LAST, &load->deferred);
+    bool is_sorted = copy_sorted(load, &sorter);
     free(sorter.line);
     temporary_file_release(&sorter.file);
     buffer_release(&sorter.entries);

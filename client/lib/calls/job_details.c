@@ -25,6 +25,7 @@ static void submit(struct fetch *fetch, size_t place, const struct kth_id *id)
     buffer_clear(&call->command);
     command_encode_query_export(&call->command, &(struct query_export){.id = *id});
     call->stale = fetch->client->stale;
+    call->wants_links = fetch->client->wants_links;
     call->deadline_ms = client_deadline_ms(fetch->client, 0);
     fetch->over[place] = false;
     fetch->open++;

@@ -12,6 +12,7 @@
 struct query_export {
     struct kth_id id;
     bool with_occurrence; /* Set by the decoder for version 2. */
+    uint8_t version;      /* Set by the decoder. See LINKS_TABLE. */
 };
 #define FIELDS_query_export(F) F(id, id)
 
@@ -26,7 +27,8 @@ struct command_split_point {
 
 #define IMPORT_DRY_RUN 1u /* Report each job's outcome, but store nothing. */
 #define IMPORT_RUN     2u /* In a merge, do not hold a job that may have run here already. */
-/* In a merge, hold a job whose dependency is unknown instead of rejecting the job. */
+/* No missing job will arrive any more. A merge holds a job whose dependency or holder is unknown instead
+ * of rejecting it. A job that is safe without its link to an unknown job is stored without that link. */
 #define IMPORT_HOLD_ORPHANS 4u
 
 #define IMPORT_COUNT_MAX 1000u
@@ -98,8 +100,8 @@ static inline bool import_outcome_is_stored(uint8_t outcome)
  * each item follows. */
 struct import_row {
     uint8_t outcome; /* enum import_outcome */
-    uint16_t status; /* KTH_OK unless the job was rejected. KTH_ERR_NOT_FOUND names a dependency. */
-    struct slice text;
+    uint16_t status; /* KTH_OK unless the job was rejected. KTH_ERR_NOT_FOUND: a job is missing. */
+    struct slice text; /* For a stored job, a warning about its link, or empty. */
 };
 #define FIELDS_import_row(F) F(u8, outcome), F(u16, status), F(slice16, text)
 

@@ -43,6 +43,7 @@ uint64_t transition_import_cost(const struct job_export *export)
     for (uint64_t waits = export->waits_for; waits != 0; waits &= waits - 1) {
         cost += JOB_WAITS_COST;
     }
+    if (export->has_link) cost += JOB_WAITS_COST;
     return cost + transition_group_cost(payload.options);
 }
 
@@ -86,9 +87,9 @@ static void set_availability(struct job *job, const struct job_export *export, u
 {
     job->available_ms = export->job.available_at_ms;
     bool is_due = job->available_ms <= now;
-    if (export->waits_for != 0 || job_is_follower(job)) {
+    job->waits_for = export->waits_for;
+    if (!job_is_finished(job) && (job->waits_for != 0 || job_is_follower(job))) {
         job->flags |= JOB_FLAG_WAITS;
-        job->waits_for = export->waits_for;
         if (is_due) job->available_ms = 0;
         return;
     }
@@ -108,6 +109,14 @@ static bool holds_group(const struct fsm *fsm, const struct job_export *export, 
     return export->holds_group && export->job.state < KTH_JOB_COMPLETED && export->waits_for == 0 &&
            job_group_find(options, &group) && group.ordered &&
            !transition_group_is_held(fsm, queue, options);
+}
+
+/* Keeps a stopped job as long as its cause, as transition_stop() does. */
+static void classify_stopped(const struct fsm *fsm, struct job *job, const struct job_link *link)
+{
+    const struct job *cause = job_at(&fsm->jobs, job_table_find(&fsm->jobs, &link->id));
+    job->kept.cancelled_as =
+        retention_own_class(cause) == JOB_CLASS_WORK ? JOB_CLASS_WORK : JOB_CLASS_UNDO;
 }
 
 static uint32_t or_else(uint32_t value, uint32_t otherwise)
@@ -144,6 +153,7 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
     copy_past(fsm, job, from);
     copy_last_lease(fsm, job, from);
     set_availability(job, export, fsm->core.wall_ms);
+    if (job_is_stopped(job)) classify_stopped(fsm, job, &export->link);
     if (holds_group(fsm, export, queue)) job->flags |= JOB_FLAG_HOLDS;
     if (export->holds_key) keys_take(fsm, slot, job, false);
     if (!job_is_finished(job)) retention_needs_changed(fsm, job);
@@ -152,7 +162,7 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
     move_observe(fsm, job, KTH_EVENT_ENQUEUED, job->state, slice_of(NULL, 0));
     transition_event(fsm, job, KTH_EVENT_ENQUEUED, 0, job->state);
     move_enter(fsm, slot, job);
-    if ((job->flags & JOB_FLAG_WAITS) != 0) {
+    if ((job->flags & JOB_FLAG_WAITS) != 0 || job->state == KTH_JOB_CANCELLED) {
         bool all_there = transition_dependency_index(fsm, slot);
         KTH_ASSERT(all_there);
     }

@@ -44,7 +44,8 @@ static bool add_new(struct ndjson_line *line, struct slice value, struct buffer 
 
 /* Adds a job to an IMPORT, which needs the `cluster` permission. The fallback
  * enqueues the job again. A job from a cluster that this one replaced has no fallback, because an
- * enqueue cannot tell whether the job has run here already. A finished job has no fallback either. */
+ * enqueue cannot tell whether the job has run here already. Neither has a finished job, or a job
+ * that only its link keeps from running. */
 static bool add_imported(struct ndjson_line *line, struct slice value, struct buffer *command,
                          struct field_error *fault)
 {
@@ -61,8 +62,8 @@ static bool add_imported(struct ndjson_line *line, struct slice value, struct bu
         import_add(command, job.source, &job.export);
         if (is_unfinished) add_spec(line->fallback, &again.spec);
         line->needs_follow_up = is_unfinished && again.last_run;
-        line->forbids_fallback =
-            !is_unfinished || cluster_id_has_replaced(import.cluster_id, job.source);
+        line->forbids_fallback = !is_unfinished || job_export_needs_link(&job.export) ||
+                                 cluster_id_has_replaced(import.cluster_id, job.source);
     }
     job_import_release(&job);
     return is_valid;

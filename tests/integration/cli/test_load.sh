@@ -96,6 +96,31 @@ finish new first
 unless_hung "$kathikon" --nodes "${node_address[new]}" work --queue second --exec true --max-jobs 1 >/dev/null 2>&1 || fail work
 passed 'a retried job still waits for its dependency after a load'
 
+# ---- Links ----
+start_node linked
+start_node unlinked
+for number in 1 2 3; do
+  render=$(on linked enqueue render --queue render --args "$number" --unique page --replace)
+  on linked enqueue publish --queue publish --after "$render" >/dev/null || fail enqueue
+done
+cause=$(on linked enqueue cause --queue cause)
+on linked enqueue patient --queue patient --after "$cause" --if-failed wait >/dev/null || fail enqueue
+stopped=$(on linked enqueue stopped --queue stopped --after "$cause")
+{ on linked cancel "$cause" >/dev/null && on linked cluster dump >links 2>out; } || fail "$(cat out)"
+rejects low links || fail "replaced jobs were enqueued again: $(cat out)"
+expect_text out 'nothing was loaded: 2 jobs wait for another job with their unique key'
+grep '"worker":"stopped"' links | load unlinked --dry-run --finished - || fail "$(cat out)"
+expect_text out "job $stopped will not resume"
+for flag in --dry-run --jobs-only; do
+  load unlinked "$flag" links || fail "$(cat out)"
+  expect_text out ' 9 jobs; 0 jobs already existed, 0 finished jobs were skipped'
+done
+on unlinked retry "$cause" >/dev/null || fail retry
+for queue in render cause; do finish unlinked "$queue"; done
+found=$(on unlinked cluster dump 2>/dev/null | jq -rs 'map(select(.kind == "job") | "\(.worker):\(.state):\(.result // "")") | unique | join(" ")')
+[ "$found" = 'cause:completed:null patient:available: publish:available: render:completed:3 stopped:available:' ] || fail "$found"
+passed 'after a load, replaced jobs take the result of their successor, and a stopped job resumes'
+
 # ---- Different jobs with the same id ----
 for name in new low; do
   on "$name" change "$pending" --queue moved --priority 7 >/dev/null || fail change

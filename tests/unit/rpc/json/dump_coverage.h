@@ -84,6 +84,8 @@
 #define DUMP_OPTION_NAMESPACE  CARRIED
 #define DUMP_OPTION_TRACE      CARRIED
 
+#define DUMP_LINK CARRIED /* An internal option. A callback job no longer resumes with its batch. */
+
 #define DUMP_SCHEDULE_number      LEFT_OUT("the new cluster issues it")
 #define DUMP_SCHEDULE_revision    LEFT_OUT("the new cluster issues it")
 #define DUMP_SCHEDULE_created_ms  LEFT_OUT("a loaded schedule is new")

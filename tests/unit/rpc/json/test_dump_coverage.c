@@ -46,6 +46,7 @@ static const struct item items[] = {
     {"the errors", true},
     {"the history", true},
     {"the result", true},
+    {"the link", DUMP_LINK},
 };
 
 #define ITEMS (sizeof(items) / sizeof(*items))
@@ -92,7 +93,8 @@ static void values_of(const struct job *job, uint64_t *values)
     *values++ = hash_of(job_worker(job));
     *values++ = errors_hash(job);
     *values++ = job->history == NULL ? 0 : job_history_hash(job);
-    *values = hash_of(blob_slice(job->result));
+    *values++ = hash_of(blob_slice(job->result));
+    *values = option_hash(job, JOB_OPTION_LINK);
 }
 
 /* ---- The source ---- */
@@ -157,6 +159,21 @@ static void add_occurrence(struct fixture *fx)
     assert_int_equal(fx_apply(fx), KTH_OK);
 }
 
+/* Adds a job that its cancelled dependency has stopped. */
+static void add_stopped(struct fixture *fx)
+{
+    const struct kth_id cause = fx_id(240);
+    struct job_spec spec = fx_spec(241);
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    job_after_put(&options, JOB_AFTER_CANCEL, &cause, 1);
+    spec.options = buffer_slice(&options);
+    assert_int_equal(fx_enqueue(fx, 240), KTH_OK);
+    assert_int_equal(fx_enqueue_spec(fx, &spec), KTH_OK);
+    buffer_release(&options);
+    assert_int_equal(fx_cancel(fx, 240, 0), KTH_OK);
+}
+
 /* Adds the jobs for what every_record_make() does not use. A new item that dumps carry goes here. */
 static void add_later_features(struct fixture *fx)
 {
@@ -181,6 +198,7 @@ static void add_later_features(struct fixture *fx)
     add_checkpoint(fx);
     add_holder(fx);
     add_occurrence(fx);
+    add_stopped(fx);
     fx_pass(fx, 1000);
     (void)fx_tick(fx);
 }
@@ -224,6 +242,7 @@ static void dump_job(struct fixture *from, const struct kth_id *id, struct buffe
     struct json_out out;
     command_encode_query_export(fx_query(from), &(struct query_export){.id = *id});
     query_raise_version(&from->query, 0);
+    query_want_links(&from->query, true);
     assert_int_equal(fx_ask(from, &body), KTH_OK);
     assert_int_equal(job_export_decode(body, &export), KTH_OK);
     struct slice stored = slice_of(job->args.data, job->args.size);
