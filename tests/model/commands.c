@@ -773,8 +773,11 @@ void commands_entry(struct commands *commands, const struct model *model, struct
     uint64_t due_ms = model_due_wall_ms(model);
     uint64_t schedule_ms = model_due_schedule_ms(model);
     if (schedule_ms > model->wall_ms && schedule_ms < due_ms) due_ms = schedule_ms;
-    commands->wall_ms = move_clock(commands, commands->wall_ms, due_ms);
-    commands->lease_ms = move_clock(commands, commands->lease_ms, model_due_lease_ms(model));
+    /* A workflow needs many commands within one retention period. */
+    if (!commands->runs_workflows || percent(commands, 30)) {
+        commands->wall_ms = move_clock(commands, commands->wall_ms, due_ms);
+        commands->lease_ms = move_clock(commands, commands->lease_ms, model_due_lease_ms(model));
+    }
     header.wall_ms = commands->wall_ms;
     header.lease_ms = commands->lease_ms;
 
@@ -783,6 +786,8 @@ void commands_entry(struct commands *commands, const struct model *model, struct
     for (uint32_t i = 0; i < header.count; i++) {
         if (model->level < commands->level) {
             command_encode_level(entry, &(struct command_level){.level = commands->level});
+        } else if (commands->runs_workflows && percent(commands, 85)) {
+            commands_put_workflow(commands, model, numbered_id(++commands->ids, 1), entry);
         } else if (commands->mixes_tasks && percent(commands, 8)) {
             put_tasks(commands, model, entry);
         } else if (commands->crashes_often && percent(commands, 50)) {

@@ -19,8 +19,9 @@ struct commands {
     bool crashes_often;       /* Half of the commands are claims and crashes. */
     bool redrives_often;      /* Holders of ordered groups are soon redriven. */
     bool mixes_tasks;         /* Jobs have several tasks, which sessions declare or lack. */
-    bool contests_keys; /* Half of the commands concern a few unique keys and their holders. */
-    struct buffer last; /* a command that may be sent once more */
+    bool contests_keys;  /* Half of the commands concern a few unique keys and their holders. */
+    bool runs_workflows; /* Most commands build, break and repair small workflows. */
+    struct buffer last;  /* a command that may be sent once more */
 };
 
 void commands_init(struct commands *commands, uint64_t seed);
@@ -36,7 +37,11 @@ void commands_put_schedule(struct commands *commands, const struct model *model,
 void commands_put_key(struct commands *commands, const struct model *model, struct kth_id id,
                       struct slice queue, struct buffer *to);
 
-/* The same about a user. */
+/* Appends a command that builds, breaks or repairs a workflow. A new job or batch gets @id. */
+void commands_put_workflow(struct commands *commands, const struct model *model, struct kth_id id,
+                           struct buffer *to);
+
+/* Appends a command about a user. */
 void commands_put_user(struct commands *commands, struct buffer *to);
 
 /* The same about a batch. */

@@ -596,7 +596,7 @@ bool compare_views(const struct fsm *fsm, const struct model *model)
     same = same && compare_schedules(fsm, model) && compare_batches(fsm, model) &&
            compare_before(fsm, model);
     same = same && compare_events(fsm, model) && compare_users(fsm, model) &&
-           compare_groups(fsm, model);
+           compare_groups(fsm, model) && compare_links(fsm, model);
     buffer_release(&query);
     buffer_release(&answer);
     return same;

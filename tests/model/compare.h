@@ -22,6 +22,9 @@ bool compare_events(const struct fsm *fsm, const struct model *model);
 /* Batches alone: each, and the pages. */
 bool compare_batches(const struct fsm *fsm, const struct model *model);
 
+/* The links and unmet dependencies of all jobs, which must be the same jobs in both. */
+bool compare_links(const struct fsm *fsm, const struct model *model);
+
 /* The groups of each queue, and what blocks them. */
 bool compare_groups(const struct fsm *fsm, const struct model *model);
 

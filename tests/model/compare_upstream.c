@@ -59,9 +59,8 @@ static void expect_before(const struct model *model, const struct model_job *job
     for (unsigned i = 0; i < model->batch_count; i++) {
         const struct model_batch *batch = model->batches[i];
         struct kth_id made = batch_job_id(&batch->row.id);
-        if (batch->deleted || batch->row.job.size == 0 || batch->row.state < BATCH_SUCCEEDED) {
-            continue;
-        }
+        if (batch->deleted || batch->row.job.size == 0) continue;
+        if (model_is_unfinished(batch) && !batch->is_prevented) continue;
         if (!kth_id_equal(&made, &id)) continue;
         bool has_failed = batch->row.state == BATCH_FAILED;
         if (batch->row.when == BATCH_WHEN_SUCCEEDED && has_failed && !batch->is_prevented) continue;

@@ -170,18 +170,15 @@ static void entered(struct model *model, struct model_job *job)
     }
 }
 
-void model_move(struct model *model, struct model_job *job, uint8_t event, uint8_t to, uint64_t who)
+/* Moves @job, whose link and unmet dependencies are already those of its new state. */
+static void move(struct model *model, struct model_job *job, uint8_t event, uint8_t to,
+                 uint64_t who, enum model_class cancelled_as)
 {
     uint8_t from = job->view.state;
     model_note(model, job, event, to, who);
-    if (to != KTH_JOB_SCHEDULED) {
-        job->waits = 0;
-        job->follows = NULL;
-    }
     if (to != KTH_JOB_RETRYABLE) job->postponed_ms = 0;
     job->view.state = to;
-    bool is_undo = model->level >= 6 && to == KTH_JOB_CANCELLED;
-    job->kept = (struct model_kept){.cancelled_as = is_undo ? CLASS_UNDO : CLASS_NONE};
+    job->kept = (struct model_kept){.cancelled_as = model->level >= 6 ? cancelled_as : CLASS_NONE};
     if (to == KTH_JOB_COMPLETED && model->level >= 6 && model_holds_timed_key(model, job)) {
         job->kept.as = CLASS_KEY;
     }
@@ -192,6 +189,34 @@ void model_move(struct model *model, struct model_job *job, uint8_t event, uint8
     if (from == KTH_JOB_EXECUTING && to != KTH_JOB_EXECUTING) left(model, job);
     entered(model, job);
     model_batch_moved(model, job);
+}
+
+/* Ends the wait of a job that is being cancelled as @as. A replaced job keeps its link. */
+static void end_wait_by_cancel(const struct model *model, struct model_job *job,
+                               enum model_class as)
+{
+    if (model->level < 11 || as == CLASS_HISTORY) job->waits = 0;
+    if (job->link.kind != LINK_REPLACED) job->link = MODEL_NO_LINK;
+}
+
+void model_move(struct model *model, struct model_job *job, uint8_t event, uint8_t to, uint64_t who)
+{
+    if (to == KTH_JOB_CANCELLED) {
+        end_wait_by_cancel(model, job, CLASS_UNDO);
+    } else if (to != KTH_JOB_SCHEDULED) {
+        job->waits = 0;
+        job->link = MODEL_NO_LINK;
+    }
+    move(model, job, event, to, who, to == KTH_JOB_CANCELLED ? CLASS_UNDO : CLASS_NONE);
+}
+
+void model_cancel_as(struct model *model, struct model_job *job, enum model_class as,
+                     struct model_link link)
+{
+    job->due = false;
+    end_wait_by_cancel(model, job, as);
+    if (link.exists) job->link = link;
+    move(model, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0, as);
 }
 
 void model_lease_end(struct model_job *job, enum model_verb verb)

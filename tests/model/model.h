@@ -9,6 +9,7 @@
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job.h"
+#include "raft_fsm/command/job_options.h"
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/command/types/error_worker.h"
 #include "raft_fsm/fsm.h"
@@ -42,6 +43,8 @@ enum model_class {
     CLASS_MEMBER,
     CLASS_REPAIR,
     CLASS_CAUSE,
+    CLASS_STOPPED_UNDO,
+    CLASS_STOPPED_WORK,
     CLASS_WORK
 };
 
@@ -51,6 +54,16 @@ struct model_kept {
     bool is_passed;
     bool is_overdue;
 };
+
+/* What a follower waits for, or what has stopped or replaced a cancelled job. */
+struct model_link {
+    bool exists;
+    bool resumes;
+    enum link_kind kind;
+    struct model_job *job;     /* NULL if the link names a batch, or nothing. */
+    struct model_batch *batch; /* Only for LINK_BATCH. */
+};
+#define MODEL_NO_LINK ((struct model_link){.exists = false})
 
 struct model_job {
     struct kth_job view;    /* all that the outside sees */
@@ -69,8 +82,10 @@ struct model_job {
     uint64_t deadline_ms;   /* executing: on the lease clock */
     uint32_t held_lease_ms; /* executing: what a heartbeat renews it by */
     struct slice checkpoint;
-    uint64_t saves;     /* While executing: the number of the last save of the checkpoint. */
-    uint64_t waits;     /* bit i: the i-th of the jobs that it is to run after keeps it waiting */
+    uint64_t saves; /* While executing: the number of the last save of the checkpoint. */
+    uint64_t waits; /* Bit i is set while the i-th dependency is unmet. */
+    struct model_job *upstreams[KTH_AFTER_MAX]; /* The dependencies whose bits are set. */
+    struct model_link link;
     uint64_t payload;   /* Identifies the args on disk, which reruns share. 0 for args in memory. */
     uint64_t retry_seq; /* The seq that its last retry took to wait again, or 0. */
     struct model_batch *batch; /* that it joined, be it gone by now; NULL: none */
@@ -86,9 +101,6 @@ struct model_job {
     bool is_receive;
     bool is_cancelling;          /* The cancel of its batch covers the job. */
     bool has_explicit_limit;     /* Its queue had set 20 attempts. */
-    struct model_job *follows;   /* The holder of its key that it waits for, or NULL. */
-    bool is_restart;             /* That holder was already being cancelled. */
-    bool is_replaced;            /* A newer job with its key has cancelled it. */
     bool is_dropped;             /* A relayed duplicate that has left only a tombstone. */
     struct kth_id duplicate_of;  /* The holder, if it was cancelled or dropped as a duplicate. */
     struct model_job *original;  /* The first original of a rerun, or NULL. */
@@ -149,7 +161,8 @@ struct model_batch {
     struct model_batch *outer;
     bool counts_once;   /* It was opened at level 10. */
     bool cancels_inner; /* It was cancelled at level 10. */
-    bool is_prevented;  /* It has stored its callback job as cancelled. */
+    bool is_prevented;  /* It has stored its callback job as cancelled, and not succeeded since. */
+    bool may_reopen;    /* It has failed, and the retry of a member undoes that. */
     uint64_t idle_since_ms;
     bool is_missed; /* It was removed below level 6, so its outer batch reports a lost result. */
     struct model_member *members;

@@ -171,7 +171,8 @@ void model_dead_letter(struct model *model, struct model_job *job)
     job->view.available_at_ms = model->wall_ms;
     job->due = false;
     job->holds = false;
-    model_remove_option(model, job, JOB_OPTION_EXPIRY);
+    if (model->level < 11 || model_is_message(job))
+        model_remove_option(model, job, JOB_OPTION_EXPIRY);
     model_set_option(model, job, JOB_OPTION_MOVED_FROM, from);
     model_move(model, job, KTH_EVENT_CHANGED, KTH_JOB_AVAILABLE, 0);
     model_queue_left(model, from);

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "raft_fsm/base/assert.h"
-#include "tests/model/model_parts.h"
+#include "tests/model/model_links.h"
 
-static struct model_batch *find(const struct model *model, const struct kth_id *id)
+struct model_batch *model_batch_find(const struct model *model, const struct kth_id *id)
 {
     for (unsigned i = 0; i < model->batch_count; i++) {
         struct model_batch *batch = model->batches[i];
@@ -99,15 +99,13 @@ static void join(struct model_batch *batch, const struct kth_id *id)
     count_all(batch);
 }
 
-static struct model_member *member_of(const struct model_batch *batch, const struct kth_id *id);
-
 bool model_batch_awaits_cancel(const struct model_batch *batch)
 {
     if (batch == NULL || has_ended(batch) || batch->cancels_inner) return false;
-    while (batch != NULL && !batch->cancels_inner) {
+    while (batch != NULL && !batch->deleted && !batch->cancels_inner) {
         batch = batch->outer;
     }
-    return batch != NULL;
+    return batch != NULL && !batch->deleted;
 }
 
 static void mark_cancelled(const struct model *model, struct model_batch *batch)
@@ -118,12 +116,12 @@ static void mark_cancelled(const struct model *model, struct model_batch *batch)
 }
 
 /* Cancels the callback job @job, which the failure of @batch prevents. */
-static void prevent(struct model *model, const struct model_batch *batch, struct model_job *job)
+static void prevent(struct model *model, struct model_batch *batch, struct model_job *job)
 {
     job->view.errors[job->view.error_count++] = (struct kth_job_error){
         .at_ms = model->wall_ms, .reason = model_bytes(slice_text(BATCH_ERROR_PREVENTED))};
-    model_cancel(model, job);
-    if (batch->row.discarded > 0) job->kept.cancelled_as = CLASS_WORK;
+    model_cancel_as(model, job, model_batch_has_dead_letter(model, batch) ? CLASS_WORK : CLASS_UNDO,
+                    batch->may_reopen ? model_callback_link(batch) : MODEL_NO_LINK);
 }
 
 static void make_job(struct model *model, struct model_batch *batch)
@@ -142,7 +140,7 @@ static void make_job(struct model *model, struct model_batch *batch)
     model_add_job(model, &spec, slice_text("the end of a batch"));
     /* The callback job stands for a batch that has succeeded. After a failure, neither counts. */
     if (batch->outer != NULL && (batch->outer->counts_once || batch->is_prevented)) {
-        member_of(batch->outer, has_failed ? &spec.id : &batch->row.id)->is_uncounted = true;
+        model_member_of(batch->outer, has_failed ? &spec.id : &batch->row.id)->is_uncounted = true;
     }
     if (batch->is_prevented) prevent(model, batch, model_find_any(model, &spec.id));
 }
@@ -156,7 +154,7 @@ static bool may_come_back(const struct model *model, const struct model_batch *b
 {
     const struct model_job *job = model_job_find(model, &member->id);
     if (member->state != KTH_JOB_CANCELLED && member->state != KTH_JOB_DISCARDED) return false;
-    return job != NULL && job->batch == batch && member_of(batch, &member->id) == member;
+    return job != NULL && job->batch == batch && model_member_of(batch, &member->id) == member;
 }
 
 /* Returns the number of members that meet the need, or could after a retry if @with_retries is set. */
@@ -185,14 +183,21 @@ static void judge(struct model *model, struct model_batch *batch)
     }
     row->state = succeeds ? BATCH_SUCCEEDED : BATCH_FAILED;
     row->ended_ms = model->wall_ms;
-    make_job(model, batch);
-    struct model_batch *outer = find(model, &row->outer);
-    if (outer == NULL) return;
-    member_ended(model, outer, &row->id,
+    /* A callback job that runs after the failure makes that failure final. */
+    batch->may_reopen = model->level >= 11 && !succeeds && row->need != UINT32_MAX &&
+                        (row->job.size == 0 || row->when == BATCH_WHEN_SUCCEEDED);
+    if (!batch->is_prevented) {
+        make_job(model, batch);
+    } else if (succeeds) {
+        batch->is_prevented = false;
+        model_resume_callback(model, batch);
+    }
+    if (!model_is_unfinished(batch->outer)) return;
+    member_ended(model, batch->outer, &row->id,
                  row->state == BATCH_SUCCEEDED ? KTH_JOB_COMPLETED : KTH_JOB_DISCARDED);
 }
 
-static struct model_member *member_of(const struct model_batch *batch, const struct kth_id *id)
+struct model_member *model_member_of(const struct model_batch *batch, const struct kth_id *id)
 {
     unsigned i =
         batch->member_count; /* an id that was forgotten may have joined again: the latest */
@@ -206,12 +211,18 @@ static struct model_member *member_of(const struct model_batch *batch, const str
 static void member_ended(struct model *model, struct model_batch *batch, const struct kth_id *id,
                          uint8_t state)
 {
-    struct model_member *member = member_of(batch, id);
+    struct model_member *member = model_member_of(batch, id);
     member->state = state;
     if (model->level >= 6) batch->idle_since_ms = model->wall_ms;
     member->ended_no = ++model->member_ended_no;
     count_all(batch);
     judge(model, batch);
+}
+
+void model_member_returns(struct model_batch *batch, const struct kth_id *id)
+{
+    model_member_of(batch, id)->state = 0;
+    count_all(batch);
 }
 
 /* --- jobs --- */
@@ -233,7 +244,7 @@ static bool was_cancelled(const struct model *model, const struct batch_row *row
 static enum kth_status admits(const struct model *model, const struct kth_id *id,
                               const struct model_batch *inside)
 {
-    const struct model_batch *batch = find(model, id);
+    const struct model_batch *batch = model_batch_find(model, id);
     if (batch == NULL) return KTH_ERR_NOT_FOUND;
     if (model_batch_awaits_cancel(batch)) return KTH_ERR_STATE;
     if (batch->row.state == BATCH_OPEN) return KTH_OK;
@@ -255,7 +266,7 @@ bool model_batch_cannot_rejoin(const struct model *model, const struct job_spec 
     if (model->level < 6 || job == NULL || job->view.state == KTH_JOB_COMPLETED) return false;
     if (!job_batch_find(spec->options, &id)) return false;
     if (!job_batch_find(model_slice(job->view.options), &id)) return false;
-    const struct model_batch *batch = find(model, &id);
+    const struct model_batch *batch = model_batch_find(model, &id);
     return batch != NULL && batch != job->batch;
 }
 
@@ -263,26 +274,25 @@ void model_batch_join(struct model *model, struct model_job *job)
 {
     struct kth_id id;
     if (!job_batch_find(model_slice(job->view.options), &id)) return;
-    job->batch = find(model, &id);
+    job->batch = model_batch_find(model, &id);
     if (job->batch != NULL) join(job->batch, &job->view.id);
 }
 
 void model_batch_moved(struct model *model, struct model_job *job)
 {
     struct model_batch *batch = job->batch;
-    if (batch == NULL || batch->deleted || has_ended(batch)) return;
+    if (batch == NULL || batch->deleted || model_batch_is_final(batch)) return;
     if (job->view.state >= KTH_JOB_COMPLETED) {
         job->is_cancelling = false;
         member_ended(model, batch, &job->view.id, job->view.state);
         return;
     }
-    struct model_member *member = member_of(batch, &job->view.id);
-    if (member->state == 0) return;
-    member->state = 0; /* it was retried */
+    if (model_member_of(batch, &job->view.id)->state == 0) return;
+    model_reopen(batch);
+    model_member_returns(batch, &job->view.id);
     for (unsigned i = 0; i < model->job_count; i++) {
         if (model->jobs[i]->batch == batch) model->jobs[i]->is_cancelling = false;
     }
-    count_all(batch);
 }
 
 void model_batch_lost(struct model *model, struct model_job *job)
@@ -355,7 +365,7 @@ static bool inner_cannot_rejoin(const struct model *model, const struct model_ba
 {
     const struct kth_id id = batch_job_id(&inner->row.id);
     const struct model_job *callback = model_job_find(model, &id);
-    const struct model_batch *outer = find(model, &inner->row.outer);
+    const struct model_batch *outer = model_batch_find(model, &inner->row.outer);
     bool outer_is_newer = false;
     for (unsigned i = model->batch_count; model->batches[i - 1] != inner; i--) {
         outer_is_newer = outer_is_newer || model->batches[i - 1] == outer;
@@ -368,10 +378,10 @@ static bool inner_cannot_rejoin(const struct model *model, const struct model_ba
 static void apply_open(struct model *model, const struct command_batch_open *open,
                        struct buffer *results)
 {
-    struct model_batch *batch = find(model, &open->id);
+    struct model_batch *batch = model_batch_find(model, &open->id);
     enum kth_status status = KTH_OK;
     struct kth_id job = batch_job_id(&open->id);
-    struct model_batch *outer = find(model, &open->outer);
+    struct model_batch *outer = model_batch_find(model, &open->outer);
     if (batch == NULL) model_evict_for(model, open->note.size + 2 * open->job.size);
     if (batch != NULL) {
         bool other = batch->owner.size > 0 && open->owner.size > 0 &&
@@ -443,6 +453,9 @@ static bool cancel_members(struct model *model, const struct model_batch *batch,
 
 static void cancel_batch(struct model *model, struct model_batch *batch)
 {
+    model_give_up_callback(model, batch);
+    if (model_batch_is_final(batch)) return;
+    batch->may_reopen = false;
     mark_cancelled(model, batch);
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
@@ -459,14 +472,17 @@ static void cancel_tree(struct model *model, const struct model_batch *batch, ui
 {
     for (unsigned i = 0; i<model->job_count && * left> 0; i++) {
         struct model_job *job = model->jobs[i];
-        if (job->batch != batch || job->view.state >= KTH_JOB_COMPLETED) continue;
+        if (job->batch != batch) continue;
+        model_give_up(job);
+        if (has_ended(batch) || job->view.state >= KTH_JOB_COMPLETED) continue;
         if (job->view.cancel_requested) continue;
         (job->view.state == KTH_JOB_EXECUTING ? model_request_cancel : model_cancel)(model, job);
         (*left)--;
     }
     for (unsigned i = 0; i<model->batch_count && * left> 0; i++) {
         struct model_batch *inner = model->batches[i];
-        if (inner->outer != batch || has_ended(inner)) continue;
+        if (inner->outer != batch || inner->deleted) continue;
+        if (model->level < 11 && has_ended(inner)) continue;
         cancel_batch(model, inner);
         cancel_tree(model, inner, left);
     }
@@ -475,13 +491,13 @@ static void cancel_tree(struct model *model, const struct model_batch *batch, ui
 static void apply_batch_cancel(struct model *model, const struct batch_members *cancel,
                                struct buffer *results)
 {
-    struct model_batch *batch = find(model, &cancel->id);
+    struct model_batch *batch = model_batch_find(model, &cancel->id);
     enum kth_status status = KTH_OK;
     if (model->level < 2) {
         status = KTH_ERR_VERSION;
     } else if (batch == NULL) {
         status = KTH_ERR_NOT_FOUND;
-    } else if (has_ended(batch) && !was_cancelled(model, &batch->row)) {
+    } else if (model_batch_is_final(batch) && !was_cancelled(model, &batch->row)) {
         status = KTH_ERR_STATE;
     }
     if (status != KTH_OK) {
@@ -489,8 +505,8 @@ static void apply_batch_cancel(struct model *model, const struct batch_members *
         return;
     }
     uint32_t left = cancel->limit;
-    if (!has_ended(batch)) cancel_batch(model, batch);
-    if (!has_ended(batch) && model->level >= 10) {
+    cancel_batch(model, batch);
+    if (model->level >= (has_ended(batch) ? 11 : 10)) {
         cancel_tree(model, batch, &left);
     } else if (!has_ended(batch) && cancel_members(model, batch, cancel->limit)) {
         left = 0;
@@ -512,7 +528,7 @@ void model_batch_apply(struct model *model, const struct command *command, struc
         apply_batch_cancel(model, &command->batch_members, results);
         return;
     }
-    struct model_batch *batch = find(model, &command->batch_id.id);
+    struct model_batch *batch = model_batch_find(model, &command->batch_id.id);
     if (batch == NULL) {
         result_encode_status(results, command->type, KTH_ERR_NOT_FOUND, NULL);
     } else if (command->type == COMMAND_BATCH_CLOSE) {
@@ -520,10 +536,14 @@ void model_batch_apply(struct model *model, const struct command *command, struc
         put_row(results, command->type, batch);
     } else {
         enum kth_status status = has_ended(batch) ? KTH_OK : KTH_ERR_STATE;
-        if (status == KTH_OK) batch->deleted = true;
-        batch->is_missed = batch->deleted && model->level < 6;
+        if (status == KTH_OK) model_batch_remove(model, batch);
         result_encode_status(results, command->type, status, NULL);
     }
+}
+
+static uint64_t kept_since_ms(const struct model_batch *batch)
+{
+    return batch->idle_since_ms > batch->row.ended_ms ? batch->idle_since_ms : batch->row.ended_ms;
 }
 
 struct model_batch *model_batch_retired(const struct model *model, uint64_t *due_out)
@@ -533,8 +553,8 @@ struct model_batch *model_batch_retired(const struct model *model, uint64_t *due
         struct model_batch *batch = model->batches[i];
         if (batch->deleted || !has_ended(batch)) continue;
         if (model->level >= 6 && model_callback_may_run(model, batch)) continue;
-        if (first == NULL || batch->row.ended_ms < first->row.ended_ms) first = batch;
+        if (first == NULL || kept_since_ms(batch) < kept_since_ms(first)) first = batch;
     }
-    *due_out = first == NULL ? UINT64_MAX : first->row.ended_ms + model->options.retention_ms;
+    *due_out = first == NULL ? UINT64_MAX : kept_since_ms(first) + model->options.retention_ms;
     return first;
 }

@@ -1,6 +1,5 @@
-/* model_chain.c - The model's job dependencies. A full scan finds the next job to release. */
-#include "raft_fsm/base/assert.h"
-#include "tests/model/model_parts.h"
+/* model_chain.c - The model's job dependencies. A full scan finds the next job that an outcome reaches. */
+#include "tests/model/model_links.h"
 
 enum verdict { VERDICT_NONE, VERDICT_DONE, VERDICT_FAILED, VERDICT_GONE };
 
@@ -19,6 +18,7 @@ enum kth_status model_chain_admits(const struct model *model, struct slice optio
         struct kth_id id = job_after_at(&after, i);
         const struct model_job *first = model_find_any(model, &id);
         if (first == NULL) return KTH_ERR_NOT_FOUND;
+        if (model_is_replaced(first) && first->link.exists) return KTH_ERR_NOT_FOUND;
         bool passed = first->view.state == KTH_JOB_COMPLETED || after.failed == JOB_AFTER_RUN;
         if (first->gone && (model->level < 2 || !passed)) return KTH_ERR_NOT_FOUND;
     }
@@ -37,22 +37,87 @@ bool model_chain_names(struct slice options, const struct kth_id *id)
     return names;
 }
 
-bool model_chain_has(const struct model *model, const struct kth_id *id)
+/* --- Edges --- */
+
+/* Returns what the dependent @job does if a dependency fails, as an enum job_after_failed. */
+static uint8_t if_failed(const struct model_job *job)
 {
-    for (unsigned i = 0; i < model->job_count; i++) {
-        struct job_after after;
-        uint64_t waits = model->jobs[i]->waits;
-        const struct model_job *followed = model->jobs[i]->follows;
-        if (followed != NULL && kth_id_equal(&followed->view.id, id)) return true;
-        if (waits == 0 || !job_after_find(model_slice(model->jobs[i]->view.options), &after)) {
-            continue;
-        }
-        for (uint32_t place = 0; place < after.count; place++) {
-            struct kth_id first = job_after_at(&after, place);
-            if ((waits >> place & 1) != 0 && kth_id_equal(&first, id)) return true;
+    struct job_after after = {.count = 0};
+    (void)job_after_find(model_slice(job->view.options), &after);
+    return after.failed;
+}
+
+enum model_edge model_link_edge(const struct model_job *job)
+{
+    if (job->link.job == NULL) return EDGE_NONE;
+    if (job->view.state == KTH_JOB_CANCELLED) return job->link.resumes ? EDGE_STOPPED : EDGE_NONE;
+    bool is_superseded = job->link.kind == LINK_REPLACED || job->link.kind == LINK_DISPLACED;
+    return is_superseded ? EDGE_SUPERSEDED : EDGE_FOLLOWER;
+}
+
+static enum model_edge dependency_edge(const struct model_job *job)
+{
+    if (job->view.state == KTH_JOB_CANCELLED) return EDGE_UNMET;
+    return if_failed(job) == JOB_AFTER_WAIT ? EDGE_PATIENT : EDGE_DEPENDENT;
+}
+
+static bool is_unmet(const struct model_job *job, uint32_t place)
+{
+    return (job->waits >> place & 1) != 0;
+}
+
+/* Returns true if @place or a later dependency of @job is unmet. */
+static bool has_unmet_from(const struct model_job *job, uint32_t place)
+{
+    return place < KTH_AFTER_MAX && job->waits >> place != 0;
+}
+
+bool model_depends_on(const struct model_job *job, const struct model_job *upstream, unsigned edges)
+{
+    if (job->link.job == upstream && (edges >> model_link_edge(job) & 1) != 0) return true;
+    for (uint32_t place = 0; has_unmet_from(job, place); place++) {
+        if (is_unmet(job, place) && job->upstreams[place] == upstream) {
+            return (edges >> dependency_edge(job) & 1) != 0;
         }
     }
     return false;
+}
+
+bool model_has_dependents(const struct model *model, const struct model_job *upstream,
+                          unsigned edges)
+{
+    for (unsigned i = 0; i < model->job_count; i++) {
+        if (model_depends_on(model->jobs[i], upstream, edges)) return true;
+    }
+    return false;
+}
+
+uint64_t model_edge_order(const struct model_job *job)
+{
+    if (job->view.state == KTH_JOB_CANCELLED) return job->order;
+    return job->retry_seq != 0 ? job->retry_seq : job->view.seq;
+}
+
+void model_chain_wait(struct model *model, struct model_job *job, uint64_t waits)
+{
+    struct job_after after = {.count = 0};
+    (void)job_after_find(model_slice(job->view.options), &after);
+    job->waits = waits;
+    for (uint32_t place = 0; place < after.count; place++) {
+        const struct kth_id id = job_after_at(&after, place);
+        job->upstreams[place] = model_find_any(model, &id);
+    }
+}
+
+struct model_job *model_chain_failed(const struct model_job *job)
+{
+    if (!model_waits(job) || if_failed(job) != JOB_AFTER_CANCEL) return NULL;
+    for (uint32_t place = 0; has_unmet_from(job, place); place++) {
+        if (is_unmet(job, place) && model_has_failed(job->upstreams[place])) {
+            return job->upstreams[place];
+        }
+    }
+    return NULL;
 }
 
 uint64_t model_chain_pending(const struct model *model, struct slice options)
@@ -70,55 +135,61 @@ uint64_t model_chain_pending(const struct model *model, struct slice options)
     return pending;
 }
 
-static uint64_t waits_since(const struct model_job *job)
-{
-    return job->retry_seq != 0 ? job->retry_seq : job->view.seq;
-}
+/* --- Outcomes --- */
 
-/* One job that waits for another, which has ended in a way that matters to it. */
+/* An edge from @job to @upstream. For a dependency, @place is its position. */
 struct turn {
-    const struct model_job *first;
-    struct model_job *second;
+    struct model_job *upstream;
+    enum model_edge edge;
+    struct model_job *job;
     uint32_t place;
-    uint8_t failed; /* what the second wants then */
 };
 
-/* By the job that was waited for; those that would not wait for its retry; the job that waits. */
+/* Returns true if the upstream job of @turn has an outcome that matters to that edge. */
+static bool is_ready(const struct model *model, const struct turn *turn)
+{
+    enum verdict verdict = verdict_of(turn->upstream);
+    if (turn->edge == EDGE_FOLLOWER) return model_follow_has_ended(model, turn->upstream);
+    if (turn->edge == EDGE_STOPPED) return verdict != VERDICT_FAILED;
+    if (verdict == VERDICT_FAILED) return turn->edge != EDGE_PATIENT && turn->edge != EDGE_UNMET;
+    return verdict != VERDICT_NONE;
+}
+
 static bool comes_before(const struct turn *a, const struct turn *b)
 {
-    bool a_waits = a->failed == JOB_AFTER_WAIT;
-    bool b_waits = b->failed == JOB_AFTER_WAIT;
-    if (a->first->view.seq != b->first->view.seq) return a->first->view.seq < b->first->view.seq;
-    if (a_waits != b_waits) return b_waits;
-    if (a->second != b->second) return waits_since(a->second) < waits_since(b->second);
+    if (a->upstream != b->upstream) return a->upstream->view.seq < b->upstream->view.seq;
+    if (a->edge != b->edge) return a->edge < b->edge;
+    if (a->job != b->job) return model_edge_order(a->job) < model_edge_order(b->job);
     return a->place < b->place;
 }
 
-/* Finds the next dependent of @upstream, or of any job if that is NULL. */
-static bool next_turn(const struct model *model, const struct model_job *upstream,
-                      struct turn *turn_out)
+static void consider(const struct model *model, struct turn turn, struct turn *next)
 {
-    bool found = false;
+    if (is_ready(model, &turn) && (next->job == NULL || comes_before(&turn, next))) *next = turn;
+}
+
+/* Returns the next edge to process, whose job is NULL if there is none. */
+static struct turn next_turn(const struct model *model)
+{
+    struct turn next = {.job = NULL};
     for (unsigned i = 0; i < model->job_count; i++) {
-        struct turn turn = {.second = model->jobs[i]};
-        struct job_after after;
-        if (turn.second->waits == 0) continue;
-        bool names = job_after_find(model_slice(turn.second->view.options), &after);
-        KTH_ASSERT(names);
-        for (turn.place = 0; turn.place < after.count; turn.place++) {
-            struct kth_id id = job_after_at(&after, turn.place);
-            if ((turn.second->waits >> turn.place & 1) == 0) continue;
-            turn.first = model_find_any(model, &id);
-            turn.failed = after.failed;
-            enum verdict verdict = verdict_of(turn.first);
-            if (verdict == VERDICT_NONE || (upstream != NULL && turn.first != upstream)) continue;
-            if (verdict == VERDICT_FAILED && after.failed == JOB_AFTER_WAIT) continue;
-            if (found && !comes_before(&turn, turn_out)) continue;
-            *turn_out = turn;
-            found = true;
+        struct model_job *job = model->jobs[i];
+        enum model_edge edge = model_link_edge(job);
+        if (edge != EDGE_NONE) consider(model, (struct turn){job->link.job, edge, job, 0}, &next);
+        for (uint32_t place = 0; has_unmet_from(job, place); place++) {
+            if (!is_unmet(job, place)) continue;
+            consider(model, (struct turn){job->upstreams[place], dependency_edge(job), job, place},
+                     &next);
         }
     }
-    return found;
+    return next;
+}
+
+/* Returns true if the outcome of the finished @upstream has yet to reach a waiting dependent. */
+static bool is_releasing(const struct model *model, const struct model_job *upstream)
+{
+    unsigned patient = verdict_of(upstream) == VERDICT_DONE ? 1u << EDGE_PATIENT : 0;
+    return !upstream->gone && model_has_dependents(model, upstream, 1u << EDGE_DEPENDENT | patient);
 }
 
 uint64_t model_chain_unfinished(const struct model *model, const struct model_job *job,
@@ -133,61 +204,60 @@ uint64_t model_chain_unfinished(const struct model *model, const struct model_jo
         if (upstream == NULL || upstream->view.inserted_at_ms > job->view.inserted_at_ms) continue;
         bool counts_failure = is_strict && verdict_of(upstream) == VERDICT_FAILED;
         if (verdict_of(upstream) == VERDICT_NONE || counts_failure) unfinished |= (uint64_t)1 << i;
-        struct turn earlier;
         bool unblocks = verdict_of(upstream) == VERDICT_DONE || after.failed == JOB_AFTER_RUN;
-        if (model->level >= 8 && unblocks && !upstream->gone &&
-            next_turn(model, upstream, &earlier)) {
+        if (model->level >= 8 && unblocks && is_releasing(model, upstream)) {
             unfinished |= (uint64_t)1 << i;
         }
     }
     return unfinished;
 }
 
-/* Returns the next follower to settle, or NULL. The followers of a job come before its dependents. */
-static struct model_job *next_follower(const struct model *model)
-{
-    struct model_job *next = NULL;
-    struct turn turn;
-    for (unsigned i = 0; i < model->job_count; i++) {
-        struct model_job *job = model->jobs[i];
-        if (job->follows == NULL || !model_follow_has_ended(model, job->follows)) continue;
-        bool is_earlier = next == NULL || (job->follows == next->follows
-                                               ? waits_since(job) < waits_since(next)
-                                               : job->follows->view.seq < next->follows->view.seq);
-        if (is_earlier) next = job;
-    }
-    struct model_job *restart = next == NULL ? NULL : model_restart_of(model, next->follows);
-    if (restart != NULL) next = restart;
-    if (next == NULL || !next_turn(model, NULL, &turn)) return next;
-    return next->follows->view.seq <= turn.first->view.seq ? next : NULL;
-}
-
 bool model_chain_ready(const struct model *model)
 {
-    struct turn turn;
-    return next_turn(model, NULL, &turn) || next_follower(model) != NULL;
+    return next_turn(model).job != NULL;
+}
+
+static void settle_dependency(struct model *model, const struct turn *turn)
+{
+    struct model_job *job = turn->job;
+    bool is_met = verdict_of(turn->upstream) == VERDICT_DONE || if_failed(job) == JOB_AFTER_RUN;
+    if (!is_met && turn->edge != EDGE_UNMET) {
+        model_stop(model, job, turn->upstream, LINK_NEEDS);
+        return;
+    }
+    job->waits &= ~((uint64_t)1 << turn->place);
+    if (turn->edge == EDGE_UNMET) {
+        if (!is_met) job->link = model_link_to(NULL, LINK_NEEDS);
+    } else if (job->waits == 0 && !job->link.exists) {
+        model_end_wait(model, job);
+    } else if (job->waits == 0 && job->link.job == NULL) {
+        model_look_up_key(model, job);
+    }
+}
+
+static void settle(struct model *model, const struct turn *turn)
+{
+    if (turn->edge == EDGE_FOLLOWER) {
+        struct model_job *restart = model_restart_of(model, turn->upstream);
+        model_follow_settle(model, restart != NULL ? restart : turn->job);
+    } else if (turn->edge == EDGE_SUPERSEDED) {
+        model_follow_settle(model, turn->job);
+    } else if (turn->edge != EDGE_STOPPED) {
+        settle_dependency(model, turn);
+    } else if (verdict_of(turn->upstream) == VERDICT_GONE) {
+        turn->job->link = model_link_to(NULL, turn->job->link.kind);
+    } else {
+        model_retry_job(model, turn->job, false, true);
+    }
 }
 
 uint32_t model_chain_work(struct model *model, uint32_t work)
 {
-    struct turn turn;
     uint32_t moved = 0;
     for (; moved < work; moved++) {
-        struct model_job *follower = next_follower(model);
-        if (follower != NULL) {
-            model_follow_settle(model, follower);
-            continue;
-        }
-        if (!next_turn(model, NULL, &turn)) break;
-        struct model_job *job = turn.second;
-        if (verdict_of(turn.first) != VERDICT_DONE && turn.failed != JOB_AFTER_RUN) {
-            model_move(model, job, KTH_EVENT_CANCELLED, KTH_JOB_CANCELLED, 0);
-            bool is_work = !turn.first->gone && model_own_class(turn.first) == CLASS_WORK;
-            if (is_work && model->level >= 6) job->kept.cancelled_as = CLASS_WORK;
-            continue;
-        }
-        job->waits &= ~((uint64_t)1 << turn.place);
-        if (!model_waits(job)) model_end_wait(model, job);
+        const struct turn turn = next_turn(model);
+        if (turn.job == NULL) break;
+        settle(model, &turn);
     }
     return moved;
 }

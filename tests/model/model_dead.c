@@ -58,7 +58,7 @@ void model_dead(struct model *model, const struct command_dead *dead, struct buf
         if (dead->action == DEAD_DELETE) {
             model_remove(model, job);
         } else if (!stays) {
-            model_retry_job(model, job, dead->keep_attempts != 0, false);
+            model_retry_job(model, job, dead->keep_attempts != 0, model->level >= 11);
         }
         result.done += !stays;
         job = model_dead_next(model, &dead->filter, order);

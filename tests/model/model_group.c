@@ -329,15 +329,20 @@ bool model_group_row(const struct model *model, const struct model_group *group,
 
 /* --- Expiry --- */
 
-uint64_t model_expiry_ms(const struct model_job *job)
+uint64_t model_expires_at_ms(const struct model_job *job)
 {
     struct job_expiry expiry;
     struct slice options = model_slice(job->view.options);
-    uint8_t state = job->view.state;
-    if (job->gone || state == KTH_JOB_EXECUTING || state >= KTH_JOB_COMPLETED) return UINT64_MAX;
     if (!job_expiry_find(options, &expiry)) return UINT64_MAX;
     if (expiry.at_ms != 0) return expiry.at_ms;
     return model_call_ms(options, job->view.inserted_at_ms) + expiry.in_ms;
+}
+
+uint64_t model_expiry_ms(const struct model_job *job)
+{
+    uint8_t state = job->view.state;
+    if (job->gone || state == KTH_JOB_EXECUTING || state >= KTH_JOB_COMPLETED) return UINT64_MAX;
+    return model_expires_at_ms(job);
 }
 
 void model_expire(struct model *model, struct model_job *job)

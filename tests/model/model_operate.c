@@ -1,42 +1,10 @@
 /* model_operate.c - The model's operator commands on single jobs. */
 #include "raft_fsm/command/job_options.h"
-#include "tests/model/model_parts.h"
+#include "tests/model/model_links.h"
 
 static bool is_finished(const struct model_job *job)
 {
     return job->view.state >= KTH_JOB_COMPLETED;
-}
-
-static void forget_end(struct model_job *job)
-{
-    job->view.completed_at_ms = 0;
-    job->view.cancelled_at_ms = 0;
-    job->view.discarded_at_ms = 0;
-}
-
-void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts, bool is_strict)
-{
-    if (is_finished(job)) {
-        struct model_job *holder = model_key_rival(model, job);
-        job->follows = holder == NULL ? NULL : model_follow_target(model, job, holder);
-        job->is_restart = job->follows != NULL && model_key_is_stopping(model, job->follows);
-        if (job->follows == NULL) model_key_regain(model, job);
-        job->is_replaced = false;
-        memset((void *)job->copies, 0, sizeof(job->copies));
-        job->duplicate_of = (struct kth_id){{0}};
-        if (!keep_attempts) job->view.attempts = 0;
-        job->started = false;
-        model_remove_option(model, job, JOB_OPTION_EXPIRY);
-        model_restart_retention(model, job);
-        if (model->level >= 5) job->waits = model_chain_unfinished(model, job, is_strict);
-    }
-    job->crashes = 0;
-    forget_end(job);
-    job->due = false;
-    bool waits = model_waits(job);
-    if (waits) job->retry_seq = ++model->seq;
-    job->view.available_at_ms = waits ? 0 : model->wall_ms;
-    model_move(model, job, KTH_EVENT_RETRIED, waits ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
 }
 
 void model_retry(struct model *model, const struct command_retry *retry, struct buffer *results)
@@ -50,7 +18,7 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
     } else if (job->view.state == KTH_JOB_COMPLETED || job->view.state == KTH_JOB_SCHEDULED) {
         bool is_repeat = job->view.history[job->view.history_count - 1].event == KTH_EVENT_RETRIED;
         if (!is_repeat) status = KTH_ERR_STATE;
-    } else if (model->level >= 10 && job->is_replaced && job->kept.cancelled_as == CLASS_HISTORY) {
+    } else if (model->level >= 10 && model_is_replaced(job)) {
         status = KTH_ERR_STATE;
     } else if (model_retry_is_blocked(model, job)) {
         status = KTH_ERR_DUPLICATE;
@@ -129,6 +97,7 @@ void model_rerun(struct model *model, const struct command_rerun *rerun, struct 
         };
         status = model_enqueue(model, &spec, slice_of(rerun->of.bytes, KTH_ID_BYTES), NULL, &state);
         if (status == KTH_OK) link_copy(model, rerun);
+        if (status == KTH_OK) model_give_up(model_find_any(model, &rerun->of));
         if (status == KTH_OK && old->payload != 0) {
             model_find_any(model, &rerun->id)->payload = old->payload;
         }

@@ -26,6 +26,10 @@ void model_note(struct model *model, struct model_job *job, uint8_t event, uint8
 void model_move(struct model *model, struct model_job *job, uint8_t event, uint8_t to,
                 uint64_t who);
 
+/* Cancels a waiting job with the retention class @as, and gives it @link if that exists. */
+void model_cancel_as(struct model *model, struct model_job *job, enum model_class as,
+                     struct model_link link);
+
 void model_drop_oldest_error(struct model_job *job);
 
 /* Ends the lease of an executing job; nothing else. */
@@ -93,7 +97,9 @@ void model_change(struct model *model, const struct command_change *change, stru
 
 void model_rerun(struct model *model, const struct command_rerun *rerun, struct buffer *results);
 
-/* A job that failed, or ended without success, becomes available. */
+/* Returns true if the holder of its key prevents the retry of @job. */
+bool model_retry_is_blocked(const struct model *model, const struct model_job *job);
+/* Retries a retryable, cancelled or discarded job, which may then wait or stop again. */
 void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts,
                      bool is_strict);
 
@@ -113,6 +119,8 @@ struct model_job *model_key_rival(const struct model *model, const struct model_
 void model_key_take(const struct model *model, struct model_job *job);
 /* Gives the key back to a finished job that is being retried. */
 void model_key_regain(const struct model *model, struct model_job *job);
+bool model_holds_key(const struct model *model, const struct model_job *job);
+bool model_wants_to_replace(struct slice options);
 bool model_key_is_timed(const struct model_job *job);
 /* Return true if @holder gives up its key now, or when its attempt has ended. */
 bool model_key_yields(const struct model *model, const struct model_job *holder);
@@ -124,33 +132,21 @@ void model_key_replace(struct model *model, struct model_job *holder);
 struct model_ruling {
     struct model_job *duplicates;
     struct model_job *displaces; /* That job loses its key. */
-    bool cancels;                /* That job is also cancelled. */
-    struct model_job *follows;
-    bool is_restart;
+    bool cancels;                /* That job is also cancelled, or follows the new job. */
+    struct model_link link;      /* What the new job follows. */
 };
 struct model_ruling model_key_ruling(const struct model *model, const struct job_spec *spec);
 
-/* model_follow.c: jobs that wait for the holder of their key. */
+static inline bool model_is_follower(const struct model_job *job)
+{
+    return job->view.state == KTH_JOB_SCHEDULED && job->link.exists;
+}
+
+/* Returns true if @job waits for another job. */
 static inline bool model_waits(const struct model_job *job)
 {
-    return job->waits != 0 || job->follows != NULL;
+    return job->view.state == KTH_JOB_SCHEDULED && (job->waits != 0 || job->link.exists);
 }
-/* Returns the restart that waits for @holder, or NULL. */
-struct model_job *model_restart_of(const struct model *model, const struct model_job *holder);
-/* Returns the job that @job must follow if @holder has its key, or NULL if that could deadlock. */
-struct model_job *model_follow_target(struct model *model, const struct model_job *job,
-                                      struct model_job *holder);
-/* Returns true if a holder prevents the retry of @job. */
-bool model_retry_is_blocked(struct model *model, const struct model_job *job);
-bool model_follow_has_ended(const struct model *model, const struct model_job *holder);
-void model_follow_settle(struct model *model, struct model_job *job);
-/* Makes a job that waits for no other job available, unless its run time is in the future. */
-void model_end_wait(struct model *model, struct model_job *job);
-/* Adds the error that names @holder to a job that is cancelled as a duplicate. */
-void model_mark_duplicate(struct model *model, struct model_job *job,
-                          const struct model_job *holder);
-/* Returns @options with the dependencies on relayed duplicates changed to their holders. */
-struct slice model_await_holders(struct model *model, struct slice options);
 
 /* A waiting job that nobody works on is cancelled. */
 void model_cancel(struct model *model, struct model_job *job);
@@ -287,6 +283,25 @@ bool model_batch_awaits_cancel(const struct model_batch *batch);
 /* Returns the job whose outcome a downstream job reads for @job, or NULL if that counts as missing. */
 const struct model_job *model_newest_rerun(const struct model_job *job);
 
+/* Returns the batch with @id, or NULL. */
+struct model_batch *model_batch_find(const struct model *model, const struct kth_id *id);
+
+/* Returns true if @batch, which may be NULL, is open or closed. */
+static inline bool model_is_unfinished(const struct model_batch *batch)
+{
+    return batch != NULL && batch->row.state < BATCH_SUCCEEDED;
+}
+
+static inline bool model_batch_is_final(const struct model_batch *batch)
+{
+    return !model_is_unfinished(batch) && !batch->may_reopen;
+}
+
+/* Returns the latest member of @batch with @id, which must exist. */
+struct model_member *model_member_of(const struct model_batch *batch, const struct kth_id *id);
+/* Counts the failed member @id as unfinished again. */
+void model_member_returns(struct model_batch *batch, const struct kth_id *id);
+
 /* Jobs that running batches will make. */
 unsigned model_reserved(const struct model *model);
 
@@ -298,9 +313,6 @@ enum kth_status model_chain_admits(const struct model *model, struct slice optio
 
 /* True if @id is one of them. */
 bool model_chain_names(struct slice options, const struct kth_id *id);
-
-/* True if a job waits for the one that has @id. */
-bool model_chain_has(const struct model *model, const struct kth_id *id);
 
 /* Those of them that keep a job waiting; see struct model_job. */
 uint64_t model_chain_pending(const struct model *model, struct slice options);
@@ -371,7 +383,9 @@ void model_delete_job(struct model *model, struct model_job *job);
 bool model_group_row(const struct model *model, const struct model_group *group,
                      struct group_row *row_out);
 
-/* Returns when @job expires, or UINT64_MAX if it has no expiry or does not wait. */
+/* Returns when @job expires, or UINT64_MAX if it has no expiry. */
+uint64_t model_expires_at_ms(const struct model_job *job);
+/* The same, but also returns UINT64_MAX if the job does not wait. */
 uint64_t model_expiry_ms(const struct model_job *job);
 void model_expire(struct model *model, struct model_job *job);
 void model_remove_option(struct model *model, struct model_job *job, enum job_option removed);

@@ -1,6 +1,6 @@
 /* model_retention.c - The model's retention and eviction from feature level 6 on. Full scans replace
  * the cursors, heaps and reference counts. Only jobs_max and the disk space for payloads are near. */
-#include "tests/model/model_parts.h"
+#include "tests/model/model_links.h"
 
 static uint64_t finished_ms(const struct model_job *job)
 {
@@ -57,10 +57,13 @@ static uint64_t member_pin_end(const struct model *model, const struct kth_id *i
     return 0;
 }
 
-static bool keeps_inputs(const struct model_job *job)
+/* Returns true if @job keeps its dependency @input for a retry. A stopped job lasts as long as its
+ * failed cause, so it keeps only completed jobs. */
+static bool keeps_input(const struct model_job *job, const struct model_job *input)
 {
     return is_finished(job) && model_own_class(job) == CLASS_WORK &&
-           job->kept.as != CLASS_DEAD_INPUT;
+           job->kept.as != CLASS_DEAD_INPUT &&
+           (!model_is_stopped(job) || input->view.state == KTH_JOB_COMPLETED);
 }
 
 static uint64_t pin_end(const struct model *model, const struct model_job *job,
@@ -75,11 +78,13 @@ static uint64_t pin_end(const struct model *model, const struct model_job *job,
     if (pin == CLASS_KEY) {
         return job_unique_find(options, &unique) ? job->view.inserted_at_ms + unique.span_ms : 0;
     }
+    if (pin == CLASS_STOPPED_UNDO || pin == CLASS_STOPPED_WORK)
+        return model_is_stopped(job) ? UINT64_MAX : 0;
     for (unsigned i = 0; i < model->job_count; i++) {
         const struct kth_job *other = &model->jobs[i]->view;
         bool counts = pin == CLASS_CAUSE ? other->state == KTH_JOB_CANCELLED
                                          : other->state < KTH_JOB_COMPLETED;
-        if (pin == CLASS_DEAD_INPUT) counts = keeps_inputs(model->jobs[i]);
+        if (pin == CLASS_DEAD_INPUT) counts = keeps_input(model->jobs[i], job);
         if (!counts || model->jobs[i]->gone) continue;
         if (model_chain_names(model_slice(other->options), &job->view.id)) return UINT64_MAX;
     }
@@ -112,19 +117,33 @@ static bool is_needed_rerun(const struct model *model, const struct model_job *j
            (is_member && awaits_repair(model, first->batch));
 }
 
+/* Returns true if a dependent or a batch waits for the retry of @job. */
+static bool retry_is_awaited(const struct model *model, const struct model_job *job)
+{
+    bool batch_waits = model_is_unfinished(job->batch) && job->batch->patient;
+    return job->view.state != KTH_JOB_COMPLETED &&
+           (batch_waits || model_has_dependents(model, job, EDGES_WAITING));
+}
+
+/* The same for the jobs that @job has stopped. */
+static bool resume_is_awaited(const struct model *model, const struct model_job *job)
+{
+    return model_has_failed(job) && !model_is_stopped(job) &&
+           model_any_downstream(model, job, 1u << EDGE_STOPPED, retry_is_awaited);
+}
+
 static enum model_class classify(const struct model *model, const struct model_job *job)
 {
     bool is_member = job->batch != NULL && !job->batch->deleted;
-    bool batch_waits = is_member && job->batch->patient && job->batch->row.state < BATCH_SUCCEEDED;
-    bool is_awaited = job->view.state != KTH_JOB_COMPLETED &&
-                      (batch_waits || model_chain_has(model, &job->view.id));
+    bool is_awaited = retry_is_awaited(model, job);
     enum model_class own = is_awaited ? CLASS_WORK : model_own_class(job);
-    if (job->kept.is_overdue) own = CLASS_NONE;
-    if (own == CLASS_WORK) return own;
-    bool can_be_cause = own != CLASS_NONE && job->view.state == KTH_JOB_CANCELLED;
+    if (own == CLASS_WORK && !job->kept.is_overdue) return own;
+    if (own == CLASS_WORK && model_is_stopped(job)) return CLASS_STOPPED_WORK;
+    if (job->kept.is_overdue) own = model_is_stopped(job) ? CLASS_STOPPED_UNDO : CLASS_NONE;
+    bool can_be_cause = !job->kept.is_overdue && job->view.state == KTH_JOB_CANCELLED;
     if (can_be_cause && pin_end(model, job, CLASS_CAUSE) > model->wall_ms) return CLASS_CAUSE;
     if (model_holds_timed_key(model, job)) return CLASS_KEY;
-    if (is_awaited) return own;
+    if (is_awaited || (job->kept.is_overdue && resume_is_awaited(model, job))) return CLASS_NONE;
     if (pin_end(model, job, CLASS_DEPENDENCY) > model->wall_ms) return CLASS_DEPENDENCY;
     if (is_needed_rerun(model, job)) return CLASS_DEPENDENCY;
     if (is_member && pin_end(model, job, CLASS_MEMBER) > model->wall_ms) return CLASS_MEMBER;
@@ -143,6 +162,7 @@ static enum model_class rank(const struct model *model, const struct model_job *
 {
     if (of == CLASS_KEY && model->level >= 10 && !model_is_message(job)) return RANK_KEPT_KEY;
     if (of == CLASS_REPAIR) return CLASS_DEAD_INPUT;
+    if (of == CLASS_STOPPED_UNDO) return CLASS_UNDO;
     return of == CLASS_DEPENDENCY || of == CLASS_MEMBER ? CLASS_KEY : of;
 }
 
@@ -324,7 +344,7 @@ static struct victim first_released(const struct model *model)
     struct victim next = {.due_ms = UINT64_MAX};
     for (unsigned i = 0; i < model->job_count; i++) {
         struct model_job *job = model->jobs[i];
-        if (job->gone || job->kept.as < CLASS_DEAD_INPUT || job->kept.as > CLASS_CAUSE) continue;
+        if (job->gone || job->kept.as < CLASS_DEAD_INPUT || job->kept.as == CLASS_WORK) continue;
         uint64_t end_ms = pin_end(model, job, job->kept.as);
         if (job->kept.as == CLASS_DEPENDENCY && is_linked_rerun(job)) end_ms = UINT64_MAX;
         if (next.job == NULL || end_ms < next.due_ms ||

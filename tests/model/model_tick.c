@@ -1,6 +1,6 @@
 /* model_tick.c - The model's ticks. Each step processes the earliest due item of its kind. */
 #include "raft_fsm/base/assert.h"
-#include "tests/model/model_parts.h"
+#include "tests/model/model_links.h"
 
 /* The executing job whose lease ended first, by (deadline, seq). */
 static struct model_job *expired_lease(const struct model *model)
@@ -251,8 +251,7 @@ static bool clean_up_once(struct model *model)
     uint64_t due;
     struct model_batch *batch = model_batch_retired(model, &due);
     if (due <= model->wall_ms) {
-        batch->deleted = true;
-        batch->is_missed = model->level < 6;
+        model_batch_expire(model, batch);
         return true;
     }
     if (forget_one(model)) return true;

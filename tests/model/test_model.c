@@ -144,6 +144,21 @@ static void bounds_for(uint64_t seed, struct fsm_options *bounds)
     bounds->level_max = UINT32_MAX; /* a damaged command may say any */
 }
 
+static bool runs_workflows(const struct options *options)
+{
+    return options->seed % 100 >= 50;
+}
+
+/* Returns the feature level for @step. Even seeds begin at the newest level. Odd seeds with workflows
+ * spend their first half at the previous level, and the other odd seeds begin at level 1. */
+static uint32_t level_at(const struct options *options, uint64_t step)
+{
+    if (options->seed % 2 == 0 || step >= options->steps / 4 * 3) return FSM_LEVEL;
+    bool is_early = step < options->steps / 2;
+    if (runs_workflows(options)) return is_early ? FSM_LEVEL - 1 : FSM_LEVEL;
+    return is_early ? 1 : FSM_LEVEL - (options->seed % 4 == 1 ? 2 : 1);
+}
+
 static void agree(const struct options *options)
 {
     struct run run = {.fsm = NULL};
@@ -160,13 +175,11 @@ static void agree(const struct options *options)
     run.commands.mixes_tasks = options->seed % 3 != 1;
     run.commands.redrives_often = options->seed % 10 >= 8;
     run.commands.contests_keys = options->seed % 10 == 5 || options->seed % 10 == 6;
+    run.commands.runs_workflows = runs_workflows(options);
     buffer_init(&results, 64u << 20);
     buffer_init(&expected, 64u << 20);
     for (uint64_t i = 0; i < options->steps; i++) {
-        /* Half of the seeds begin at the newest level, the others pass one of the two before it. */
-        uint32_t older = FSM_LEVEL - (options->seed % 4 == 1 ? 2 : 1);
-        if (i == options->steps / 2) run.commands.level = older;
-        if (options->seed % 2 == 0 || i == options->steps / 4 * 3) run.commands.level = FSM_LEVEL;
+        run.commands.level = level_at(options, i);
         step(&run, &results, &expected);
         if (i % VIEWS_EVERY == 0) {
             assert_true(compare_views(run.fsm, run.model));
@@ -208,21 +221,15 @@ static void the_state_machine_and_the_model_agree(void **state)
 
 int main(int argc, char **argv)
 {
-    static struct options fixed[] = {{1, 3000},        {2, 3000},  {17, 3000},
-                                     {20240601, 3000}, {34, 3000}, {3125518202, 3000},
-                                     {38, 3000},       {5, 3000},  {16, 3000}};
+    static const uint64_t seeds[] = {1, 2, 17, 20240601, 34, 3125518202, 38, 5, 16, 55, 58, 70};
+    static struct options fixed[sizeof seeds / sizeof *seeds];
     static struct options given;
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[0]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[1]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[2]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[3]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[4]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[5]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[6]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[7]),
-        cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &fixed[8]),
-    };
+    struct CMUnitTest tests[sizeof seeds / sizeof *seeds];
+    for (size_t i = 0; i < sizeof seeds / sizeof *seeds; i++) {
+        fixed[i] = (struct options){seeds[i], 3000};
+        tests[i] = (struct CMUnitTest)cmocka_unit_test_prestate(
+            the_state_machine_and_the_model_agree, &fixed[i]);
+    }
     const struct CMUnitTest one[] = {
         cmocka_unit_test_prestate(the_state_machine_and_the_model_agree, &given),
     };

@@ -28,6 +28,7 @@ static const struct checker *const all[] = {
     &check_i25_rights,
     &check_i26_rules,
     &check_i35_groups,
+    &check_i39_resumes,
     &check_i32_checkpoints,
     &check_i28_payloads_stored,
     &check_i29_payloads_served,

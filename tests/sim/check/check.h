@@ -81,5 +81,6 @@ extern const struct checker check_i33_payloads_off_loop;
 extern const struct checker check_i36_one_cluster;
 extern const struct checker check_i37_members;
 extern const struct checker check_i38_level;
+extern const struct checker check_i39_resumes;
 
 #endif

@@ -175,6 +175,29 @@ static void rerun(struct actor *actor, const struct book_job *of)
     actor_ask(actor, COMMAND_RERUN, 0);
 }
 
+/* Returns the failed job that has stopped the latest stopped job, or NULL. */
+static const struct book_job *latest_cause(struct sim *sim)
+{
+    const struct model *model = sim->witness.model;
+    for (unsigned i = model->job_count; i > 0; i--) {
+        const struct model_link *link = &model->jobs[i - 1]->link;
+        if (!link->resumes || link->job == NULL || link->job->link.resumes) continue;
+        return book_job_find(&sim->book, &link->job->view.id);
+    }
+    return NULL;
+}
+
+static void retry(struct actor *actor, const struct book_job *job)
+{
+    const struct command_retry retry = {.id = job->id,
+                                        .flags = (uint8_t)prng_below(&actor->prng, 2)};
+    bool has_strict = feature_at(fsm_level(actor->sim->witness.whole), FEATURE_RETRY_WAITS);
+    struct buffer *command = actor_command(actor);
+    command_encode_retry(command, &retry);
+    command_set_strict(command, has_strict && job->number % 2 == 0);
+    actor_ask(actor, COMMAND_RETRY, 0);
+}
+
 static void one_job(struct actor *actor)
 {
     struct prng *prng = &actor->prng;
@@ -183,9 +206,7 @@ static void one_job(struct actor *actor)
     if (job->queue == BOOK_QUEUE_CLERKS) {
         actor_pause(actor, 10); /* not ours */
     } else if (dice == 0) {
-        struct command_retry retry = {.id = job->id, .flags = (uint8_t)prng_below(prng, 2)};
-        command_encode_retry(actor_command(actor), &retry);
-        actor_ask(actor, COMMAND_RETRY, 0);
+        retry(actor, job);
     } else if (dice == 1) {
         struct command_delete delete = {.id = job->id};
         command_encode_delete(actor_command(actor), &delete);
@@ -410,8 +431,11 @@ static void next(struct actor *actor)
     }
     uint64_t dice = prng_below(prng, 100);
     bool can_rise = fsm_level(actor->sim->witness.whole) < upgrade_level_wanted(actor->sim);
+    const struct book_job *cause = dice % 4 == 0 ? latest_cause(actor->sim) : NULL;
     if (can_rise && prng_percent(prng, 15)) {
         level(actor);
+    } else if (cause != NULL) {
+        retry(actor, cause);
     } else if (dice < 12 && has_attributes(actor)) {
         dead_letter_rule(actor);
     } else if (dice < 41) {
