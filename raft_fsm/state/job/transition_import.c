@@ -141,8 +141,9 @@ void transition_import(struct fsm *fsm, const struct job_export *export, uint32_
     job->max_attempts = (uint16_t)or_else(from->max_attempts, settings->max_attempts);
     job->state = from->state;
     struct job_payload payload = payload_of(from);
-    if (job->max_attempts == 0)
+    if (job->max_attempts == 0) {
         job->max_attempts = transition_default_attempts(fsm, payload.options);
+    }
     stored_args_set(fsm, slot, job, &payload);
     if (job->state == KTH_JOB_COMPLETED) {
         job_set_result(job, &fsm->cow, slice_from(from->result));
