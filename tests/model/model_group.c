@@ -65,8 +65,9 @@ static struct model_group *find_group(const struct model *model, struct slice qu
                                       struct slice key)
 {
     for (struct model_group *group = model->groups; group != NULL; group = group->next) {
-        if (!group->removed && slice_equal(group->queue, queue) && slice_equal(group->key, key))
+        if (!group->removed && slice_equal(group->queue, queue) && slice_equal(group->key, key)) {
             return group;
+        }
     }
     return NULL;
 }
