@@ -13,6 +13,7 @@
 #define STEPS_MAX    48u
 #define SNAPSHOT_MAX (32u << 20)
 #define RESULTS_MAX  (64u << 20)
+#define WORKFLOWS    0xdeu /* After this control byte, entries run workflows at the newest level. */
 #define RAW          0xe0u /* From this control byte up, the input contains a raw log entry. */
 #define QUERY        0xf0u /* and from here on a query does */
 
@@ -65,6 +66,10 @@ static void make_entry(struct run *run, struct reader *input, uint8_t control, s
         struct slice raw = read_slice(input, size);
         buffer_put(entry, raw.data, raw.size);
         return;
+    }
+    if (control == WORKFLOWS) {
+        run->commands.level = FSM_LEVEL;
+        run->commands.runs_workflows = true;
     }
     prng_init(&run->commands.prng, read_u32(input));
     commands_entry(&run->commands, run->model, entry);
