@@ -23,8 +23,8 @@ struct model_batch *model_preventing_batch(const struct model *model, const stru
 {
     for (unsigned i = 0; i < model->batch_count; i++) {
         struct model_batch *batch = model->batches[i];
-        if (!batch->deleted && batch->is_prevented && callback_of(model, batch) == job)
-            return batch;
+        if (batch->deleted || !batch->is_prevented) continue;
+        if (callback_of(model, batch) == job) return batch;
     }
     return NULL;
 }
