@@ -189,6 +189,9 @@ static void check_month(struct run *run)
     uint64_t seq = fsm_job_seq(run->fx->fsm);
     run->peak.steps_per_100_jobs = 100 * fsm_steps(run->fx->fsm) / (seq - run->month_seq);
     run->month_seq = seq;
+    /* Tombstones last for minutes, so their peak shows only the largest burst of evictions. */
+    run->peak.tombstones = run->tombstone_sum / (MONTH / run->step_ms);
+    run->tombstone_sum = 0;
     if (run->now_ms == 3 * MONTH) run->third_month = run->peak;
     if (run->now_ms == 12 * MONTH) {
 #define X(name) check_growth(run, #name, run->third_month.name, run->peak.name);
@@ -211,6 +214,7 @@ void check_step(struct run *run)
 #define X(name) run->peak.name = larger(run->peak.name, now.name);
     GAUGES(X)
 #undef X
+    run->tombstone_sum += now.tombstones;
     run->ledger.peak_percent = larger(run->ledger.peak_percent, needed_percent(run));
     const struct usage_report report = fsm_usage_report(run->fx->fsm);
     run->was_warned = usage_is_high(&report.limits[USAGE_STATE_BYTES]);

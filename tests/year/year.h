@@ -130,8 +130,9 @@ struct run {
     bool has_record[UINT8_MAX + 1]; /* The record types in the snapshots so far. */
     struct gauges peak;             /* In this month. */
     struct gauges third_month;
-    uint64_t month_seq;   /* fsm_job_seq() at the start of this month. */
-    enum finding finding; /* The first one, which `text` describes. */
+    uint64_t tombstone_sum; /* Over the steps of this month. */
+    uint64_t month_seq;     /* fsm_job_seq() at the start of this month. */
+    enum finding finding;   /* The first one, which `text` describes. */
     char text[512];
 };
 
