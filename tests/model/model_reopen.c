@@ -81,6 +81,13 @@ static bool can_be_repaired(const struct model *model, struct kth_id id, unsigne
     if ((*steps)++ >= REPAIR_STEPS_MAX) return false;
     const struct model_batch *batch = model_batch_find(model, &id);
     if (batch != NULL) {
+        for (unsigned i = 0; i < model->job_count && batch->may_reopen; i++) {
+            const struct model_job *member = model->jobs[i];
+            if (member->batch == batch && !member->gone && model_has_failed(member) &&
+                !member->kept.is_overdue) {
+                return true;
+            }
+        }
         for (unsigned i = 0; i < batch->row.failed_count && batch->may_reopen; i++) {
             if (can_be_repaired(model, batch->row.failed[i].id, steps)) return true;
         }

@@ -100,6 +100,8 @@ static bool lifts_expiry(const struct model *model, const struct model_job *job,
 void model_retry_job(struct model *model, struct model_job *job, bool keep_attempts, bool is_strict)
 {
     const enum model_class as = model_own_class(job);
+    bool keeps_delay =
+        is_strict && model_is_stopped(job) && job->view.available_at_ms > model->wall_ms;
     if (job->view.state >= KTH_JOB_COMPLETED) {
         wait_anew(model, job, is_strict);
         memset((void *)job->copies, 0, sizeof(job->copies));
@@ -116,7 +118,8 @@ void model_retry_job(struct model *model, struct model_job *job, bool keep_attem
     job->due = false;
     bool waits = job->waits != 0 || job->link.exists;
     if (waits) job->retry_seq = ++model->seq;
-    job->view.available_at_ms = waits ? 0 : model->wall_ms;
-    model_move(model, job, KTH_EVENT_RETRIED, waits ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
+    if (!keeps_delay) job->view.available_at_ms = waits ? 0 : model->wall_ms;
+    model_move(model, job, KTH_EVENT_RETRIED,
+               waits || keeps_delay ? KTH_JOB_SCHEDULED : KTH_JOB_AVAILABLE, 0);
     if (waits && model->level >= 11) stop_again(model, job, as);
 }

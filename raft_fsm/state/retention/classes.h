@@ -69,8 +69,8 @@ bool job_holds_timed_key(const struct fsm *fsm, const struct job *job);
 /* Returns true if the callback job of a finished batch is unfinished or a dead letter. */
 bool batch_is_pinned(const struct fsm *fsm, const struct batch *batch);
 
-/* Returns true if a retry can still reopen @batch, because the job that has caused the failure of one of
- * its latest failed members is within its retention. */
+/* Returns true if a retry can still reopen @batch, because a failed member is within its retention, or
+ * the job that has caused one of the latest failures is. */
 bool batch_can_be_repaired(const struct fsm *fsm, const struct batch *batch);
 
 /* These functions return the wall time at which a pin ends. That is 0 if there is no such pin, and
