@@ -9,7 +9,7 @@ import {EVENT} from "./events.js";
 import {group_link, rules} from "./groups.js";
 import {indent} from "./json.js";
 import {dropped_note} from "./preview.js";
-import {FREES_KEYS} from "./run.js";
+import {FREES_KEYS, other_counts_text} from "./run.js";
 import {get_cause, worker_name} from "./serving.js";
 import {load_upstream, upstream} from "./upstream.js";
 import {find_worker} from "./workers.js";
@@ -197,13 +197,16 @@ async function remove(job) {
     casualties_warning(casualties), stopped && el("p", `This also gives up ${stopped}.`)], ["jobs", job.id], () => return_to("jobs", {state: job.state}));
 }
 
+const retry_text = (job) => ({state, resumed}) => (state === "cancelled" ? "The job stopped again, because its cause has still failed." :
+  "The job was queued for a retry." + other_counts_text({resumed}) + pause_note(job));
+
 function buttons(job) {
   const put = (text, onclick, kind) => button(text, onclick, {on: job.queue, class: kind});
   const operate = (text, onclick, kind) => button(text, onclick, {needs: "operate", on: job.queue, class: kind});
   const has_ended = ENDED.includes(job.state);
   return bar(
     ["retryable", "cancelled", "discarded"].includes(job.state) &&
-      operate("Retry now", () => act("The job was queued for a retry." + pause_note(job), "POST", ["jobs", job.id, "retry"]), !is_stopped(job) && "main"),
+      operate("Retry now", () => act(retry_text(job), "POST", ["jobs", job.id, "retry"]), !is_stopped(job) && "main"),
     is_stopped(job) && operate("Cancel…", () => give_up(job)),
     job.state === "scheduled" && !awaits_job(job) && put("Run now", () => act("The job is now due." + pause_note(job), "PATCH", ["jobs", job.id], {schedule_in_ms: 0})),
     has_ended && operate("Run a copy", () => rerun(job)),

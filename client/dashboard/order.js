@@ -31,10 +31,10 @@ function is_head(job) {
 
 /** Updates a row whose order matters, because a row has no history and can be out of date. @param {Job} row @returns {Promise<Job>} */
 async function refresh(row) {
-  const job = (row.group || row.after) && await read(["jobs", row.id]);
+  const job = (row.group || row.after || row.link) && await read(["jobs", row.id]);
   if (!job) return row;
-  const {state, queue, available_at_ms, history} = job;
-  return {...row, state, queue, available_at_ms, since_at_ms: history.at(-1)?.at_ms ?? row.since_at_ms, is_head: is_head(job),
+  const {state, queue, available_at_ms, link, history} = job;
+  return {...row, state, queue, available_at_ms, link, since_at_ms: history.at(-1)?.at_ms ?? row.since_at_ms, is_head: is_head(job),
     was_scheduled: history.at(-1)?.from === "scheduled"};
 }
 
@@ -72,17 +72,32 @@ async function load_sorted(rows) {
 
 /** @param {Job} job */
 function role_of(job) {
+  if (job.state === "scheduled" && job.link) return "cleanup"; // A follower starts if its holder is cancelled.
   if (job.is_head || ["retryable", "executing"].includes(job.state)) return "head";
   if (job.state !== "scheduled" || !job.after) return "plain";
   return job.if_failed === "run" ? "cleanup" : "dependent";
 }
 
+/** Returns the ids that a job waits for. @param {Job} job @returns {string[]} */
+const upstream_of = (job) => [...job.after ?? [], ...job.link?.job ? [job.link.job] : []].sort();
+
 /** Returns the steps that cancel each job before the jobs that block it. @param {Job[]} jobs */
 function cancel_steps(jobs) {
   const [cleanups, ...others] = ["cleanup", "dependent", "plain", "head"].map((role) => jobs.filter((job) => role_of(job) === role));
   // A cleanup can wait for an older one. Those with the same dependencies keep their order, which a later retry follows.
-  const siblings = split(cleanups.sort(oldest_first), (job) => job.after.slice().sort().join());
-  return [...siblings.reverse(), ...others].filter((step) => step.length > 0);
+  const siblings = split(cleanups.sort(oldest_first), (job) => upstream_of(job).join());
+  // A follower can also wait for a newer job, so a depth-first search puts each step after those that it waits for.
+  const unvisited = new Map(jobs.map((job) => [job.id, job]));
+  const steps = new Set();
+  const visit = (/** @type {string} */ id) => {
+    const job = unvisited.get(id);
+    if (!job) return;
+    unvisited.delete(id);
+    upstream_of(job).forEach(visit);
+    steps.add(siblings.find((step) => step.includes(job)) ?? []);
+  };
+  for (const {id} of cleanups) visit(id);
+  return [...Array.from(steps).reverse(), ...others].filter((step) => step.length > 0);
 }
 
 /**

@@ -22,10 +22,22 @@ const VERBS = {
 // A running job can still complete after a request to cancel it.
 const outcome_of = (verb, extra) => (extra?.request ? "asked to stop" : VERBS[verb].done);
 
-function say_outcome({verb, extra, done, refused, detail, unknown = 0, remark = ""}, missing = "") {
+// The counts of a response besides `done` and `refused`.
+const OTHER_COUNTS = {
+  given_up: (jobs) => `${many(jobs, "stopped job was", "stopped jobs were")} given up.`,
+  resumed: (jobs) => `${many(jobs, "stopped job was", "stopped jobs were")} resumed.`,
+  stopped: (jobs) => `${many(jobs, "job")} stopped again, because the cause has still failed.`,
+  expired: (jobs) => `${many(jobs, "job")} had expired.`,
+};
+export const other_counts_text = (counts) =>
+  Object.entries(OTHER_COUNTS).map(([name, text]) => (counts[name] ? " " + text(counts[name]) : "")).join("");
+const handled = (a_run) => a_run.done + a_run.refused + (a_run.stopped ?? 0) + (a_run.verb === "retry" ? a_run.expired ?? 0 : 0);
+
+function say_outcome({verb, extra, done, refused, detail, unknown = 0, remark = "", ...counts}, missing = "") {
   const rejections = refused ? ` ${many(refused, "was", "were")} rejected${missing ? ". " + missing : ": " + detail}` : "";
   const doubts = unknown ? ` The outcome for ${many(unknown, "job")} is unknown.` : "";
-  say(`${many(done, "job was", "jobs were")} ${outcome_of(verb, extra)}.` + remark + doubts + rejections, refused + unknown > 0);
+  say(`${many(done, "job was", "jobs were")} ${outcome_of(verb, extra)}.` + other_counts_text(counts) + remark + doubts + rejections,
+    refused + unknown > 0);
 }
 
 const reload_permissions = async () => Object.assign(site, {me: await get(["whoami"])});
@@ -45,21 +57,25 @@ export async function apply_to_rows(verb, rows, extra, remark = "") {
   }
   const rejected = results.filter((row) => row.type && row.done !== "maybe");
   const blocked = verb === "change" ? results.filter((row) => row.state === "scheduled").length : 0;
-  say_outcome({verb, extra, done: results.filter((row) => !row.type).length - blocked, refused: rejected.length,
+  const stopped = verb === "retry" ? results.filter((row) => row.state === "cancelled").length : 0;
+  say_outcome({verb, extra, done: results.filter((row) => !row.type).length - blocked - stopped, refused: rejected.length,
+    stopped, resumed: results.reduce((sum, row) => sum + (row.resumed ?? 0), 0),
     detail: rejected[0]?.detail || rejected[0]?.title, unknown: results.filter((row) => row.done === "maybe").length,
     remark: blocked ? ` ${many(blocked, "job still waits", "jobs still wait")} for a dependency.` : remark});
 }
 
-// Counts the jobs that an action would reach. Returns {total, until_ms}, where until_ms limits a filter to those jobs. on_step(jobs)
-// receives each part of the total, and ends the count by returning false.
+// Counts the jobs that an action would reach. Returns {total, given_up, until_ms}, where until_ms limits a filter to those jobs.
+// on_step(jobs) receives each part of the total, and ends the count by returning false.
 export async function count_jobs(verb, where, extra = {}, on_step = () => true) {
   let step = {};
   let total = 0;
+  let given_up = 0;
   do {
     step = await inquire("POST", ["jobs", verb], step.next ? {next: step.next} : {where, dry: true, ...extra});
     total += step.done;
+    given_up += step.given_up ?? 0;
   } while (on_step(step.done) && step.more);
-  return {total, until_ms: step.until_ms};
+  return {total, given_up, until_ms: step.until_ms};
 }
 
 // Returns the missing permission that explains a run's rejections, or "". The node reports a forbidden job as not found.
@@ -111,6 +127,7 @@ async function finish(mine) {
 
 function take(mine, step) {
   Object.assign(mine, {done: mine.done + step.done, refused: mine.refused + step.refused, detail: step.detail || mine.detail, trouble: "", next: step.next});
+  for (const name of Object.keys(OTHER_COUNTS)) mine[name] = (mine[name] ?? 0) + (step[name] ?? 0);
   if (step.more || run !== mine) return;
   run = null;
   finish(mine);
@@ -158,13 +175,13 @@ export function run_bar() {
   if (!run) return null;
   const verb = VERBS[run.verb];
   const outcome = outcome_of(run.verb, run.extra);
-  const total = Math.max(run.total, run.done + run.refused);
+  const total = Math.max(run.total, handled(run));
   return el("section.run", {"aria-label": "Bulk action", key: "run"},
     el("p", run.goes ? `${verb.doing} ${many(total, "job")}` :
       `${verb.title} was stopped after ${count(run.done)} of ${many(total, "job")}.`,
     !run.goes && " " + (run.trouble || run.detail || "")),
     el("progress", {max: total, value: run.done, "aria-label": "Jobs " + outcome}),
-    note(`${count(run.done)} ${outcome}, ${count(total - run.done - run.refused)} left: ${words_of(run.wheres)}`),
+    note(`${count(run.done)} ${outcome}, ${count(total - handled(run))} left: ${words_of(run.wheres)}`),
     run.goes ? el("button", {onclick: stop, disabled: run.stops, key: "stop"}, run.stops ? "Stopping…" : "Stop") :
       [el("button", {class: run.verb === "retry" && "main", onclick: go_on, key: "go"}, "Continue"),
         el("button", {onclick: abandon_run, key: "forget"}, "Dismiss")]);
@@ -185,6 +202,7 @@ export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: 
 // array of filters that differ only in their state. `warning` is extra text for the dialog.
 export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
+  let given_up = 0;
   let counted = false;
   let first = null;
   let casualties = null; // The dependents of the sample jobs, if the action cancels them.
@@ -205,6 +223,7 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
     };
     for (const where of filters) {
       const found = await count_jobs(verb, where, extra, add);
+      given_up = Math.max(given_up, found.given_up); // Each waiting state counts the same stopped jobs.
       limited.push(where.batch ? where : {...where, until_ms: Math.min(where.until_ms ?? Infinity, found.until_ms)});
     }
     if (can_cancel) await sampled.catch(() => null);
@@ -240,13 +259,14 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         counted && casualties && casualties_warning(casualties),
         verb === "delete" && note(FREES_KEYS, filters[0].state !== "completed" && " Any jobs that wait for a retry of these jobs are cancelled."),
         verb === "cancel" && el("p", CANCELS_DEPENDENTS, " This number does not include them."),
+        given_up > 0 && el("p", `This also gives up ${many(given_up, "stopped job")}, so that no retry resumes them.`),
         verb === "change" && note("Jobs still wait for their dependencies, and for a paused queue."),
         note(`Jobs that enter this state after ${only_counted ? "this count" : "you confirm"} are not affected.`),
         typed() && el("p", `This cannot be undone. Type ${total} to confirm.`),
       ];
     },
     fields: [{name: "number", label: "Number of jobs", props: {inputmode: "numeric"}, when: typed}],
-    ready: (values) => counted && total > 0 && (!typed() || values.number.replace(/\D/g, "") === String(total)),
+    ready: (values) => counted && total + given_up > 0 && (!typed() || values.number.replace(/\D/g, "") === String(total)),
   };
   if (run && run.goes) {
     say("Another bulk action is in progress. Stop it or wait until it finishes.", true);

@@ -54,10 +54,11 @@ export function done(words) {
 }
 
 // Waits for a change, shows the success message or the error, and refreshes the page. Returns the response, or null on failure.
+// `words` can be a function of the response.
 export async function report(words, change) {
   try {
     const answer = await watch(change, () => say(PENDING, true));
-    done(words);
+    done(typeof words === "function" ? words(answer) : words);
     return answer;
   } catch (error) {
     complain(error);

@@ -31,6 +31,10 @@ type BulkResult struct {
 	Done    int    // jobs that were changed
 	Refused int    // jobs that could not be changed
 	Reason  string // why the first of those jobs could not be changed
+	GivenUp int    // stopped jobs that will no longer resume
+	Resumed int    // stopped jobs that a retry resumed directly
+	Stopped int    // retried jobs that stopped again
+	Expired int    // retried jobs that had expired
 }
 
 // Jobs selects all jobs.
@@ -173,8 +177,9 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 		first["where"] = where
 		for body := first; ; {
 			var part struct {
-				Done, Refused int
-				Detail, Next  string
+				Done, Refused, Resumed, Stopped, Expired int
+				GivenUp                                  int `json:"given_up"`
+				Detail, Next                             string
 			}
 			path := "/v1/jobs/" + action
 			if action == "delete" && body["where"] != nil {
@@ -183,6 +188,10 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 			}
 			failure := s.request(ctx, http.MethodPost, path, body, &part)
 			total.Done += part.Done
+			total.GivenUp += part.GivenUp
+			total.Resumed += part.Resumed
+			total.Stopped += part.Stopped
+			total.Expired += part.Expired
 			if part.Refused > 0 {
 				total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)
 			}

@@ -46,6 +46,7 @@ const char *audit_outcome_put(struct json_out *json, const struct result_header 
 {
     struct purge_result purge;
     struct dead_result dead;
+    struct retry_report report;
     if (header->status != KTH_OK) return audit_outcome_name(header->status);
     switch (header->type) {
     case COMMAND_ENQUEUE:
@@ -57,7 +58,7 @@ const char *audit_outcome_put(struct json_out *json, const struct result_header 
         json_add_u64(json, "count", purge.removed);
         break;
     case COMMAND_DEAD:
-        if (dead_result_decode(header->body, &dead) != KTH_OK) break;
+        if (dead_report_decode(header->body, &dead, &report) != KTH_OK) break;
         json_add_u64(json, "count", dead.done);
         break;
     default: break;

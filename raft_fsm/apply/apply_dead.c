@@ -21,6 +21,7 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
     /* Skip jobs that were discarded after the client's first command, which have an order stamp
      * above order_max. Otherwise a retried job that fails again could be retried a second time. */
     struct dead_result result = {.order_max = dead->order_max};
+    struct retry_report report = {};
     if (result.order_max == 0) result.order_max = fsm->core.order;
     scan.order_max = result.order_max;
     while (result.done < dead->limit) {
@@ -34,6 +35,7 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
             }
             transition_retry(fsm, slot, dead->keep_attempts != 0,
                              fsm_has(fsm, FEATURE_KEPT_EXPIRY));
+            if (dead->reports) retry_report_add(fsm, slot, &report);
         } else {
             transition_remove(fsm, slot);
         }
@@ -44,5 +46,6 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
     if (!scan.ended) result.cursor = slice_of(cursor, sizeof(cursor));
     size_t begin = result_begin(out, COMMAND_DEAD);
     dead_result_encode(out, &result);
+    if (dead->reports) retry_report_encode(out, &report);
     result_end(out, begin);
 }

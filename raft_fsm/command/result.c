@@ -222,7 +222,33 @@ RESULT_CODEC(queue_facts, queue_settings_error(&it->queue.settings) == NULL &&
                               queue_attributes_error(&it->attributes) == NULL)
 RESULT_CODEC(purge_result, it->more <= 1)
 RESULT_CODEC(dead_result, true)
+RESULT_CODEC(retry_report, true)
 RESULT_CODEC(stats_result, true)
 ROW_CODEC(session_row, it->wish <= SESSION_WISH_STOP)
 ROW_CODEC(member_row, it->role <= MEMBER_STANDBY && it->is_leader <= 1 && it->is_self <= 1 &&
                           it->connected <= 1)
+
+/* Decodes the report at the end of @body, and returns what precedes it. */
+static struct slice report_split(struct slice body, struct retry_report *report_out)
+{
+    if (body.size < RETRY_REPORT_BYTES) return body;
+    body.size -= RETRY_REPORT_BYTES;
+    (void)retry_report_decode(slice_of(body.data + body.size, RETRY_REPORT_BYTES), report_out);
+    return body;
+}
+
+enum kth_status moved_report_decode(struct slice body, struct moved_result *result_out,
+                                    struct retry_report *report_out)
+{
+    *report_out = (struct retry_report){};
+    if (moved_result_decode(body, result_out) == KTH_OK) return KTH_OK;
+    return moved_result_decode(report_split(body, report_out), result_out);
+}
+
+enum kth_status dead_report_decode(struct slice body, struct dead_result *result_out,
+                                   struct retry_report *report_out)
+{
+    *report_out = (struct retry_report){};
+    if (dead_result_decode(body, result_out) == KTH_OK) return KTH_OK;
+    return dead_result_decode(report_split(body, report_out), result_out);
+}

@@ -208,6 +208,24 @@ struct dead_result {
 void dead_result_encode(struct buffer *to, const struct dead_result *it);
 enum kth_status dead_result_decode(struct slice body, struct dead_result *result_out);
 
+/* What retries have done besides making jobs wait or run. See command_want_report(). */
+struct retry_report {
+    uint32_t resumed; /* Stopped jobs whose direct cause was retried, and has not ended at once. */
+    uint32_t stopped; /* Retried jobs that have stopped again. */
+    uint32_t expired; /* Retried jobs that will not start, because their expiry has passed. */
+};
+#define FIELDS_retry_report(F) F(u32, resumed), F(u32, stopped), F(u32, expired)
+#define RETRY_REPORT_BYTES     12u
+
+void retry_report_encode(struct buffer *to, const struct retry_report *it);
+enum kth_status retry_report_decode(struct slice body, struct retry_report *result_out);
+
+/* These decode a result with or without a report. A missing report is zero. */
+enum kth_status moved_report_decode(struct slice body, struct moved_result *result_out,
+                                    struct retry_report *report_out);
+enum kth_status dead_report_decode(struct slice body, struct dead_result *result_out,
+                                   struct retry_report *report_out);
+
 /* The result of QUEUE_DELETE has no body. */
 
 struct session_row {

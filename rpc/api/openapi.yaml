@@ -979,6 +979,7 @@ paths:
       operationId: cancelJobs
       tags: [operate]
       summary: Cancel jobs in bulk
+      description: A filter with a waiting state also gives up the stopped jobs that match its other conditions.
       parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -1008,6 +1009,9 @@ paths:
       operationId: retryJobs
       tags: [operate]
       summary: Retry jobs in bulk
+      description: |
+        A retry by filter overrides no failed dependency, failed batch or expiry. A list of ids overrides them, but a job that has a
+        dependency in the list overrides only its expiry.
       parameters: [{$ref: '#/components/parameters/Run'}, {$ref: '#/components/parameters/Timeout'}]
       requestBody:
         required: true
@@ -3353,6 +3357,7 @@ components:
         id: {$ref: '#/components/schemas/Id'}
         state: {$ref: '#/components/schemas/StateOrGone'}
         available_at_ms: {$ref: '#/components/schemas/Time'}
+        resumed: {type: integer, format: int64, description: The number of stopped jobs that a retry resumed directly. Omitted if 0}
     Claim:
       type: object
       properties:
@@ -3444,13 +3449,19 @@ components:
       required: [next]
       properties: {next: {type: string, description: The `next` value of the previous response}}
     Run:
-      description: The progress of a request that acts on all matching jobs
+      description: The progress of a request that acts on all matching jobs. The optional counts are omitted if they are 0
       type: object
       additionalProperties: false
       required: [done, refused, more]
       properties:
         done: {type: integer, format: int64}
         refused: {type: integer, format: int64}
+        given_up: {type: integer, format: int64,
+          description: The matching stopped jobs that a cancel or delete of waiting jobs keeps from resuming. They are not `done`}
+        resumed: {type: integer, format: int64, description: The stopped jobs that a retry resumed directly}
+        stopped: {type: integer, format: int64, description: The retried jobs that stopped again. They are not `done`}
+        expired: {type: integer, format: int64,
+          description: The jobs that a retry or a redrive does not run because they had expired. They are not `done`}
         detail: {type: string, description: The error message of the first rejected job}
         until_ms: {type: integer, format: int64,
           description: 'Only for a dry run. As `where.until_ms`, this excludes the jobs that change after the count'}

@@ -1,8 +1,8 @@
 /* action_plan.h - Sorts the jobs of a bulk action topologically.
  *
- * A retry overrides a dependency that has failed. A request that retries both a job and its
- * dependency must therefore finish the dependency's retry first. The plan divides such jobs into
- * waves, which call_sequence.h sends one after another. All other jobs keep their order. */
+ * A request that retries both a job and its dependency must finish the dependency's retry first, and
+ * must not override that dependency. The plan divides such jobs into waves, which call_sequence.h
+ * sends one after another. All other jobs keep their order. */
 #ifndef KTH_RPC_CLIENT_ACTION_PLAN_H
 #define KTH_RPC_CLIENT_ACTION_PLAN_H
 
@@ -19,7 +19,7 @@ struct planned_job {
     /* Higher than the waves of the job's dependencies. 0 if the plan has neither a dependency nor a
      * dependent of the job. */
     uint32_t wave;
-    bool is_strict;   /* The request also retries one of the job's dependencies. */
+    bool is_strict;   /* The retry overrides no failed dependency. */
     bool is_deferred; /* If the caller sets this, sorting removes the job and its dependents. */
 };
 

@@ -361,6 +361,10 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     bool move = false;          /* Try another node. */
     bool maybe_applied = false; /* The call may have taken effect. */
     bool pause = true;
+    if (error->status == KTH_ERR_VERSION && command_drop_report(&call->command)) {
+        open_calls_return(&calls->open, call, now_ms);
+        return;
+    }
     switch (error->status) {
     case KTH_ERR_NOT_LEADER:
         move = true;

@@ -4,6 +4,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
+#include "client/cli/search/bulk_command.h"
 #include "client/cli/users/permissions.h"
 
 static const char *target; /* The value of --to, or NULL. */
@@ -20,10 +21,25 @@ static bool is_forbidden(const struct cli *cli, const char *queue)
     return true;
 }
 
+static void count_expired(void *context, const struct kth_job *job, struct slice record)
+{
+    struct bulk_counts *counts = context;
+    (void)job;
+    (void)record;
+    counts->expired++;
+}
+
 static int report(const struct cli *cli, const char *queue, uint64_t moved)
 {
     struct kth_queue_info *info = NULL;
-    enum kth_status status = kth_queue(cli->client, queue, &info);
+    struct bulk_counts counts = {};
+    struct scan scan = {.client = cli->client,
+                        .filter.by.queue = slice_text(queue),
+                        .page_size = KTH_PAGE_MAX,
+                        .context = &counts,
+                        .take = count_expired};
+    enum kth_status status = scan_sweep(&scan, SWEEP_EXPIRED);
+    if (status == KTH_OK) status = kth_queue(cli->client, queue, &info);
     if (status != KTH_OK) return cli_failed(cli, queue, status);
     uint64_t left = 0;
     for (int state = KTH_JOB_SCHEDULED; state < KTH_JOB_COMPLETED; state++) {
@@ -40,9 +56,12 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
         output_text("queue", queue);
         output_number("moved", moved);
         output_number("left", left);
+        output_number("expired", counts.expired);
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
-    (void)printf("%s: %" PRIu64 " moved, %" PRIu64 " left\n", queue, moved, left);
+    (void)printf("%s: %" PRIu64 " moved, %" PRIu64 " left", queue, moved, left);
+    bulk_counts_print(&counts);
+    (void)putchar('\n');
     return CLI_OK;
 }
 

@@ -19,6 +19,11 @@
 /* Returns false if the parsed command line has only ids. Otherwise, call bulk_command_run(). */
 bool bulk_command_is_requested(const struct cli *cli);
 
+/* Print the nonzero @counts besides `done`, as in ", 2 resumed", and add the keys of a retry to the
+ * JSON output. */
+void bulk_counts_print(const struct bulk_counts *counts);
+void bulk_counts_output_retry(const struct bulk_counts *counts);
+
 /* Returns the exit code. @to is the new queue of a move, and otherwise NULL. */
 int bulk_command_run(struct cli *cli, enum bulk_verb verb, const char *to);
 

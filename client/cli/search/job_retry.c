@@ -5,31 +5,48 @@
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
 
-int job_state_print(const struct cli *cli, const struct kth_id *id, uint8_t state)
+/* Prints the state of a job. @report is NULL unless the action was a retry. */
+static int state_print(const struct cli *cli, const struct kth_id *id, uint8_t state,
+                       const struct retry_report *report)
 {
     char text[KTH_ID_TEXT_SIZE];
     if (cli->json) {
         output_open();
         output_id("id", id);
         output_text("state", kth_job_state_text(state));
+        if (report != NULL) output_number("resumed", report->resumed);
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
     kth_id_format(id, text);
-    (void)printf("%s: %s\n", text, kth_job_state_text(state));
+    (void)printf("%s: %s", text, kth_job_state_text(state));
+    if (report != NULL && report->stopped > 0) (void)printf(", stopped again");
+    if (report != NULL && report->resumed > 0) (void)printf(", %u resumed", report->resumed);
+    (void)putchar('\n');
     return CLI_OK;
+}
+
+int job_state_print(const struct cli *cli, const struct kth_id *id, uint8_t state)
+{
+    return state_print(cli, id, state, NULL);
 }
 
 int job_retry_one(struct cli *cli, const char *text, uint8_t flags, bool is_strict)
 {
     struct call call;
     struct kth_id id;
-    uint8_t state = 0;
+    struct moved_result moved = {};
+    struct retry_report report = {};
     if (!value_id("ID", text, &id)) return CLI_USAGE;
     if (!client_begin_job(cli->client, &id, &call)) return cli_failed(cli, text, KTH_ERR_MISUSE);
     command_encode_retry(&call.command, &(struct command_retry){.id = id, .flags = flags});
-    command_set_strict(&call.command, is_strict);
-    enum kth_status status = client_request_state(cli->client, &call, "a retry request", &state);
-    return status == KTH_OK ? job_state_print(cli, &id, state) : cli_failed(cli, text, status);
+    command_want_report(&call.command, is_strict ? RETRY_STRICT : 0);
+    enum kth_status status = client_request(cli->client, &call);
+    if (status == KTH_OK && moved_report_decode(call.body, &moved, &report) != KTH_OK) {
+        status = client_fail_format(cli->client, "a retry request");
+    }
+    call_release(&call);
+    if (status != KTH_OK) return cli_failed(cli, text, status);
+    return state_print(cli, &id, moved.state, &report);
 }
 
 int job_retry_add(struct cli *cli, const struct kth_id *id, struct retry_graph *graph)

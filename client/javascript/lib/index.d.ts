@@ -214,8 +214,8 @@ export class Client<Jobs extends Record<keyof Jobs, JobType> = AnyJobs> {
   wait(id: string, options?: CallOptions & {timeoutMs?: number; coming?: boolean}): Promise<void>;
   /** Cancels a job, or asks it to stop if it is running. Rejects with Conflict if the job has already finished. */
   cancel(id: string, options?: CallOptions): Promise<void>;
-  /** Retries a failed or cancelled job immediately, and resumes the jobs that it has stopped. */
-  retry(id: string, options?: CallOptions): Promise<void>;
+  /** Retries a failed or cancelled job immediately. Resolves to the number of stopped jobs that this resumes directly. */
+  retry(id: string, options?: CallOptions): Promise<number>;
   /** Deletes a finished job. Does nothing if the job does not exist. */
   delete(id: string, options?: CallOptions): Promise<void>;
   /**
@@ -348,6 +348,14 @@ export interface BulkResult {
   done: number;
   refused: number;
   reason?: string;
+  /** Stopped jobs that will no longer resume. */
+  givenUp: number;
+  /** Stopped jobs that a retry resumed directly. */
+  resumed: number;
+  /** Retried jobs that stopped again. */
+  stopped: number;
+  /** Retried jobs that had expired. */
+  expired: number;
 }
 
 export interface BatchOptions {

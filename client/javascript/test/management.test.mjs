@@ -8,7 +8,7 @@ import {clientOf, fakeNode} from "./fake_node.mjs";
 test("changes are recorded, but a count needs a node", () => recorded(async (jobs) => {
   const client = new Client();
   assert.deepEqual(await client.declare({queues: {mail: {maxAttempts: 3}}}), []);
-  assert.deepEqual(await client.jobs({tag: "a"}).retryAll(), {done: 0, refused: 0});
+  assert.deepEqual(await client.jobs({tag: "a"}).retryAll(), {done: 0, refused: 0, givenUp: 0, resumed: 0, stopped: 0, expired: 0});
   await assert.rejects(client.jobs().count(), /real response/);
   assert.deepEqual(jobs.calls.map(({path}) => path), ["/v1/declare", "/v1/jobs/retry"]);
   await client.jobs({tag: "a"}).cancelAll();

@@ -124,13 +124,14 @@ void kth_dead_run_init(struct kth_dead_run *run)
 
 enum kth_status kth_dead_run(struct kth_client *client, struct kth_dead_run *run)
 {
-    return client_dead_run(client, run, NULL);
+    return client_dead_run(client, run, NULL, NULL);
 }
 
 enum kth_status client_dead_run(struct kth_client *client, struct kth_dead_run *run,
-                                const char *group)
+                                const char *group, struct retry_report *report_out)
 {
     struct dead_result result;
+    struct retry_report report;
     struct call call;
     if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (run == NULL || run->size != sizeof *run || run->cursor_size > sizeof run->cursor) {
@@ -151,12 +152,14 @@ enum kth_status client_dead_run(struct kth_client *client, struct kth_dead_run *
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_dead(&call.command, &dead);
+    if (report_out != NULL) command_want_report(&call.command, 0);
     status = client_request(client, &call);
-    if (status == KTH_OK && (dead_result_decode(call.body, &result) != KTH_OK ||
+    if (status == KTH_OK && (dead_report_decode(call.body, &result, &report) != KTH_OK ||
                              result.cursor.size > sizeof run->cursor)) {
         status = client_fail_format(client, "a dead-letter command");
     }
     if (status == KTH_OK) {
+        if (report_out != NULL) *report_out = report;
         run->mark = result.order_max;
         run->done = result.done;
         run->more = result.cursor.size > 0;

@@ -288,8 +288,9 @@ struct dead_group_filter {
 enum kth_status client_dead_list(struct kth_client *client, struct dead_group_filter filter,
                                  uint32_t limit, const char *cursor,
                                  struct kth_job_list **list_out);
+/* Also asks for a report unless @report_out is NULL. */
 enum kth_status client_dead_run(struct kth_client *client, struct kth_dead_run *run,
-                                const char *group);
+                                const char *group, struct retry_report *report_out);
 
 /* Like client_job_read(), but sets an error message that names the request @what. */
 enum kth_status client_job_decode(struct kth_client *client, struct slice body, const char *what,

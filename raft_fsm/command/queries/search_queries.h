@@ -83,9 +83,11 @@ struct error_row {
 void error_row_encode(struct buffer *to, const struct error_row *it);
 bool error_row_next(struct reader *from, struct error_row *row_out);
 
-/* QUERY_DEPENDENTS reports without a scan whether any scheduled job has dependencies, met or not. */
+/* QUERY_DEPENDENTS reports without a scan whether any scheduled job is a follower or has dependencies,
+ * met or not. */
 struct query_dependents {
     struct slice queue; /* Empty for all of the client's queues. */
+    bool seeks_stopped; /* Version 2 reports on the stopped jobs instead. */
 };
 #define FIELDS_query_dependents(F) F(slice16, queue)
 

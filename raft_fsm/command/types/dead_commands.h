@@ -40,6 +40,7 @@ struct command_dead {
     uint64_t order_max;    /* 0 in the first command, then the value from the previous result. */
     struct dead_filter filter;
     struct slice cursor; /* Empty in the first command. */
+    bool reports;        /* Version 5. The result ends with a struct retry_report. */
 };
 #define FIELDS_command_dead(F)                                                         \
     F(group_filter, filter.group), F(u8, action), F(u8, keep_attempts), F(u32, limit), \

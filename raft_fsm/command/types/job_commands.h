@@ -7,12 +7,17 @@
 #include "raft_fsm/base/job_id.h"
 
 #define RETRY_KEEP_ATTEMPTS 1u /* Keep the attempt count of a finished job. */
+/* Only version 3 has these flags. */
+#define RETRY_STRICT      2u /* Override no failed dependency or batch. */
+#define RETRY_KEEP_EXPIRY 4u /* Override no expiry either. */
+#define RETRY_FLAGS_ALL   7u
 
 /* Makes a retryable, discarded or cancelled job available, or scheduled if it must wait again. */
 struct command_retry {
     struct kth_id id;
     uint8_t flags;
-    bool is_strict; /* Version 2. The retry overrides no failed dependency. */
+    bool is_strict; /* Version 2. The retry overrides nothing. */
+    bool reports;   /* Version 3. The result ends with a struct retry_report. */
 };
 #define FIELDS_command_retry(F) F(id, id), F(u8, flags)
 

@@ -32,6 +32,10 @@ void transition_end_link(struct fsm *fsm, uint32_t slot, const struct job_link *
 {
     transition_dependency_leave_list(fsm, slot, DEPENDENTS_STOPPED);
     struct job *job = edit_begin(fsm, slot);
+    if (job_is_stopped(job)) {
+        slot_list_remove(&queue_side_at(&fsm->queues, job->queue)->stopped,
+                         job_session_links(&fsm->jobs), slot);
+    }
     move_set_link(fsm, job, link);
     edit_end(fsm, slot, job);
 }

@@ -18,10 +18,14 @@ void filter_passes_start(const struct filter_body *body);
 bool filter_passes_resume(const struct filter_body *body);
 bool filter_passes_next(const struct filter_body *body);
 
+/* Ends the action without the sweep that has just begun. */
+void filter_passes_skip_sweep(const struct filter_body *body);
+
 /* Calls bulk_passes_skip_empty() before the first page, and points the list at the resulting pass. */
 void filter_passes_skip_empty(const struct filter_body *body, const struct call *query);
 
-/* Returns true if @job had a selected state when the action started, and still needs the action. */
+/* Returns true if @job had a selected state when the action started, and still needs the action. In
+ * the sweep, returns true for the jobs of the sweep instead. */
 bool filter_passes_select(const struct filter_body *body, const struct kth_job *job);
 
 #endif

@@ -40,9 +40,10 @@ void job_action_encode(const struct job_action *action, struct slice object,
                        struct job_action_row *row, struct buffer *to,
                        struct field_error *fault_out);
 
-/* Writes the object that reports a successful action on the job @shown. */
+/* Writes the object that reports a successful action on the job @shown. Only a retry has @resumed
+ * other jobs. */
 void job_action_put_state(struct json_out *out, const struct kth_id *shown,
-                          const struct moved_result *moved);
+                          const struct moved_result *moved, uint32_t resumed);
 
 /* Writes the result of @call as JSON: the job's id and state on success, and an error object
  * (problem.h) otherwise. Returns the HTTP status. */

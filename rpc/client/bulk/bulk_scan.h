@@ -1,13 +1,14 @@
 /* bulk_scan.h - Decides when an action by filter handles each job.
  *
  * The scan skips the jobs that belong to another pass (bulk_passes.h), and sorts a cancel's cleanups.
- * A retry must reach a dependency before its dependents, and the job that blocked an ordered group
- * before the rest of the group. It therefore defers some jobs, and then scans the matches again.
+ * A retry overrides nothing. It must reach a dependency before its dependents, which would otherwise
+ * stop again, and the job that blocked an ordered group before the rest of the group. It therefore
+ * defers some jobs, and then scans the matches again.
  * For each page of matches, the caller:
  *
  * 1. Passes the jobs to bulk_scan_add(). If they land in the window, the caller adds further pages,
  *    and then moves the jobs to the plan as dependent_window.h describes.
- * 2. Fetches each bulk_scan_next_lookup(), and passes the job to bulk_scan_found().
+ * 2. Fetches each bulk_scan_next_lookup(), and calls bulk_scan_defer() if the filter may match it.
  * 3. Sorts the plan, sends its jobs, and calls bulk_scan_progress() if a retry succeeds.
  *
  * After the last pass, bulk_scan_next() decides whether another scan follows. Without
@@ -44,10 +45,11 @@ bool bulk_scan_add(struct bulk_scan *scan, const struct kth_job *job);
 /* Returns the next dependency that is not in the plan, or NULL. */
 const struct planned_dependency *bulk_scan_next_lookup(struct bulk_scan *scan);
 
-/* Records the @dependency of the plan's row @dependent. @is_selected means that the retry's filter
- * may match the dependency. */
-void bulk_scan_found(struct bulk_scan *scan, size_t dependent, const struct kth_job *dependency,
-                     bool is_selected);
+/* Leaves the plan's row @dependent to the next scan, because its dependency has yet to be retried. */
+void bulk_scan_defer(struct bulk_scan *scan, size_t dependent);
+
+/* Returns the flags for command_want_report() of a retry by filter. */
+uint8_t bulk_retry_flags(const struct planned_job *job);
 
 /* Records that a job was retried. */
 void bulk_scan_progress(struct bulk_scan *scan);

@@ -1,5 +1,6 @@
 """Tests the order and the selection of actions by filter."""
 import re
+from collections import Counter
 from uuid import uuid4
 
 from api import FOREVER_MS, HOUR_MS, LINES, ApiTest, get, post, send, store
@@ -215,3 +216,58 @@ class StatesTest(ApiTest):
                 since, until = (self.show(job)["inserted_at_ms"] for job in (jobs[0], later))
                 self.assertEqual(self.delete(**states, since_ms=since, until_ms=until), (3, 0))
                 self.assertEqual([get(f"/v1/jobs/{job}").status for job in (*jobs, later, cancelled)], [404, 404, 404, 200, 200])
+
+    def run_all(self, verb, where, **fields):
+        """Returns the nonzero counts of an action on the test's queue."""
+        totals, body = Counter(), {"where": {"queue": self.queue, **where}, **fields}
+        for _ in range(100):
+            step = self.step(verb, body)
+            totals += {name: step.get(name, 0) for name in ("done", "refused", "given_up", "resumed", "stopped", "expired")}
+            if not step["more"]:
+                return dict(totals)
+            body = {"next": step["next"]}
+        self.fail("the action does not end")
+
+    def fail_next(self):
+        [job] = self.claim()
+        self.good(post(f"/v1/jobs/{job['id']}/fail", {"token": job["token"], "reason": "down", "permanent": True}))
+
+    def test_a_cancel_of_waiting_jobs_gives_up_the_matching_stopped_jobs(self):
+        for verb in "cancel", "delete":
+            charge = self.make()
+            withdrawn, other = self.make(after=[charge], tags=[verb]), self.make(after=[charge])
+            self.fail_next()
+            where = {"tag": verb, "state": "available"}
+            self.assertEqual(self.run_all(verb, where, dry=True), {"given_up": 1})
+            self.assertEqual(self.run_all(verb, where), {"given_up": 1})
+            self.assertEqual(self.good(post(f"/v1/jobs/{charge}/retry"))["resumed"], 1)
+            self.assertEqual([self.show(job)["state"] for job in (withdrawn, other)], ["cancelled", "scheduled"])
+            self.assertEqual(self.run_all("cancel", {"state": "available"}), {"done": 1, "given_up": 1})
+
+    def test_a_retry_by_filter_counts_the_jobs_that_it_does_not_run(self):
+        charge = self.make()
+        self.make(after=[charge])
+        self.fail_next()
+        self.show(self.make(expires_in_ms=1), f"?wait_ms={FOREVER_MS}")
+        self.assertEqual(self.run_all("retry", {"state": "cancelled"}), {"stopped": 1, "expired": 1})
+        self.assertEqual(self.run_all("retry", {"state": "discarded"}), {"done": 1, "resumed": 1})
+
+    def test_a_list_of_ids_runs_an_expired_dependent(self):
+        charge = self.make()
+        ship = self.make(after=[charge], expires_in_ms=1)
+        self.show(ship, f"?wait_ms={FOREVER_MS}")
+        self.fail_next()
+        self.good(post("/v1/jobs/retry", {"jobs": [{"id": ship}, {"id": charge}]}))
+        job = self.show(ship)
+        self.assertEqual((job["state"], job.get("expires_at_ms")), ("scheduled", None))
+
+    def test_a_redrive_counts_the_expired_dead_letters(self):
+        source = self.queue + ".source"
+        self.good(send("PATCH", f"/v1/queues/{source}", {"dead_letter_queue": self.queue, "dead_letter_after": 1}))
+        for _ in range(100):  # The job can expire before its claim.
+            job = self.make(queue=source, expires_in_ms=300)
+            for lease in self.claim(queues=[source]):
+                post(f"/v1/jobs/{job}/fail", {"token": lease["token"], "reason": "down"})
+            if self.show(job, f"?wait_ms={FOREVER_MS}")["queue"] == self.queue:
+                break
+        self.assertEqual(self.run_all("redrive", {"states": WAITING}), {"expired": 1})

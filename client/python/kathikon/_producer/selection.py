@@ -22,6 +22,10 @@ class BulkResult:
     done: int
     refused: int
     reason: str | None
+    given_up: int = 0  # stopped jobs that will no longer resume
+    resumed: int = 0  # stopped jobs that a retry resumed directly
+    stopped: int = 0  # retried jobs that stopped again
+    expired: int = 0  # retried jobs that had expired
 
 
 def rows(request: Callable[..., Any], path: str, **query: Any) -> Iterator[dict[str, Any]]:
@@ -71,7 +75,7 @@ class Selection:
         return self._run("cancel", self._states or STATES, dry=True).done
 
     def cancel_all(self) -> BulkResult:
-        """Cancel the waiting jobs, and ask the running jobs to stop."""
+        """Cancel the waiting jobs, give up the stopped jobs, and ask the running jobs to stop."""
         return self._run("cancel", self._states or (*WAITING, "executing"), request=True)
 
     def retry_all(self) -> BulkResult:
@@ -90,13 +94,14 @@ class Selection:
     def _run(self, action: str, states: Collection[str], **fields: bool) -> BulkResult:
         if not (self._where or self._states or "dry" in fields):
             raise Invalid(f"{action}_all() needs a filter, such as jobs(queue=...)")
-        done, refused, reason = 0, 0, None
+        counts = dict.fromkeys(("done", "refused", "given_up", "resumed", "stopped", "expired"), 0)
+        reason = None
         with self._if_unused:
             for part in self._responses(action, states, fields):
-                done += part.get("done", 0)
+                counts = {name: count + part.get(name, 0) for name, count in counts.items()}
                 if part.get("refused"):
-                    refused, reason = refused + part["refused"], reason or part.get("detail")
-        return BulkResult(done, refused, reason)
+                    reason = reason or part.get("detail")
+        return BulkResult(reason=reason, **counts)
 
     def _responses(self, action: str, states: Collection[str], fields: dict[str, bool]) -> Iterator[dict[str, Any]]:
         """Yield an action's responses. The cluster orders the states of a change."""

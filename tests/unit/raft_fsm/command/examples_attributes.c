@@ -101,6 +101,23 @@ void example_retry_2(struct buffer *to)
     command_set_strict(to, true);
 }
 
+void example_retry_3(struct buffer *to)
+{
+    example_retry(to);
+    command_want_report(to, RETRY_STRICT | RETRY_KEEP_EXPIRY);
+}
+
+void example_dead_5(struct buffer *to)
+{
+    example_dead(to);
+    command_want_report(to, 0);
+}
+
+void example_query_dependents_2(struct buffer *to)
+{
+    command_encode_stopped_query(to, &(struct query_dependents){.queue = slice_text("mail")});
+}
+
 void example_queue_purge_2(struct buffer *to)
 {
     const struct command_queue_purge purge = {

@@ -1,5 +1,7 @@
 /* test_bulk.c - Merging search results, adding up errors, the scans of a retry by filter, and
  * skipping the queues without a match. */
+#include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_options.h"
 #include "rpc/client/bulk/bulk_scan.h"
 #include "rpc/client/bulk/error_ranking.h"
 #include "rpc/client/bulk/job_ranking.h"
@@ -65,22 +67,94 @@ TEST(the_flags_of_a_retry_keep_the_values_of_released_continuation_tokens)
 {
     static const uint8_t at_start[] = {1, 9, 25};
     static struct bulk_scan scan = {.passes.verb = BULK_RETRY};
-    const struct kth_job dependency = {.state = KTH_JOB_DISCARDED};
     bulk_scan_start(&scan);
     for (size_t i = 0; i < sizeof at_start; i++) {
         assert_int_equal(scan.flags, at_start[i]);
-        bulk_scan_found(&scan, 0, &dependency, true);
+        bulk_scan_defer(&scan, 0);
         assert_int_equal(scan.flags, at_start[i] + 2);
         bulk_scan_progress(&scan);
         assert_int_equal(scan.flags, at_start[i] + 6);
         assert_true(bulk_scan_next(&scan));
     }
     /* A scan without progress is followed by a final scan that defers nothing. */
-    bulk_scan_found(&scan, 0, &dependency, true);
+    bulk_scan_defer(&scan, 0);
     assert_true(bulk_scan_next(&scan));
-    bulk_scan_found(&scan, 0, &dependency, true);
     assert_int_equal(scan.flags, 8);
     assert_false(bulk_scan_next(&scan));
+}
+
+/* Adds a scheduled job to @scan. @job has the job's letter, which gives its age, the letter of the job
+ * that it waits for, and how it waits: as a follower, a cleanup or a dependent. */
+static void add_waiter(struct bulk_scan *scan, const char *job)
+{
+    const struct job_link link = {.id = {{(uint8_t)job[1]}}};
+    uint8_t value[JOB_LINK_BYTES];
+    struct buffer options;
+    buffer_init(&options, KTH_OPTIONS_MAX);
+    if (job[2] == 'f') {
+        job_option_put(&options, JOB_OPTION_LINK, job_link_encode(&link, value));
+    } else {
+        job_after_put(&options, job[2] == 'c' ? JOB_AFTER_RUN : JOB_AFTER_CANCEL, &link.id, 1);
+    }
+    assert_true(bulk_scan_add(scan, &(struct kth_job){.id = {{(uint8_t)job[0]}},
+                                                      .seq = (uint8_t)job[0],
+                                                      .state = KTH_JOB_SCHEDULED,
+                                                      .options = {options.data, options.size}}));
+    buffer_release(&options);
+}
+
+TEST(a_cancel_takes_a_follower_before_a_newer_job_that_it_waits_for)
+{
+    static struct bulk_scan scan = {
+        .passes = {.verb = BULK_CANCEL, .states = 1u << KTH_JOB_SCHEDULED, .number = 1}};
+    static const char *const jobs[] = {"AEf", "BAc", "CXf", "DCc", "EDd"};
+    char order[6] = "";
+    assert_true(bulk_scan_init(&scan, false));
+    bulk_scan_start(&scan);
+    for (size_t i = 0; i < sizeof jobs / sizeof jobs[0]; i++) {
+        add_waiter(&scan, jobs[i]);
+    }
+    assert_true(dependent_window_sort(&scan.window));
+    dependent_window_take(&scan.window, &scan.plan);
+    for (size_t i = 0; i < scan.plan.count; i++) {
+        order[i] = (char)scan.plan.jobs[i].id.bytes[0];
+    }
+    bulk_scan_release(&scan);
+    assert_string_equal(order, "BADC");
+}
+
+/* Appends a retry in the version for feature level 11 if @flags is not 0, and otherwise in the older one. */
+static void put_retry(struct buffer *to, bool is_strict, uint8_t flags)
+{
+    struct buffer retry;
+    buffer_init(&retry, KTH_COMMAND_BYTES_MAX);
+    command_encode_retry(&retry,
+                         &(struct command_retry){.id = {{1}}, .flags = RETRY_KEEP_ATTEMPTS});
+    command_set_strict(&retry, is_strict);
+    if (flags != 0) command_want_report(&retry, is_strict ? flags | RETRY_STRICT : flags);
+    buffer_put(to, retry.data, retry.size);
+    buffer_release(&retry);
+}
+
+TEST(at_level_10_a_list_of_retries_is_strict_only_for_jobs_that_are_not_discarded)
+{
+    struct buffer lists[2];
+    for (size_t i = 0; i < 2; i++) {
+        struct buffer retries;
+        buffer_init(&retries, KTH_COMMAND_BYTES_MAX);
+        buffer_init(&lists[i], KTH_COMMAND_BYTES_MAX);
+        put_retry(&retries, false, i == 0 ? 0 : RETRY_KEEP_EXPIRY);
+        put_retry(&retries, true, i == 0 ? 0 : RETRY_KEEP_EXPIRY);
+        command_encode_actions(&lists[i],
+                               &(struct command_actions){.commands = buffer_slice(&retries)});
+        buffer_release(&retries);
+    }
+    assert_int_equal(command_min_level(buffer_slice(&lists[1])), 11);
+    assert_true(command_drop_report(&lists[1]));
+    assert_true(slice_equal(buffer_slice(&lists[0]), buffer_slice(&lists[1])));
+    assert_false(command_drop_report(&lists[1]));
+    buffer_release(&lists[0]);
+    buffer_release(&lists[1]);
 }
 
 /* A page without rows and without a cursor. */

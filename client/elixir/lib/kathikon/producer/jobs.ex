@@ -11,15 +11,27 @@ defmodule Kathikon.Jobs do
   """
   alias Kathikon.{Job, Options, Results, Routing, Transport}
 
-  @typedoc "The numbers of jobs that were changed and could not be changed. `reason` explains the first failure."
-  @type bulk_result() :: %{done: non_neg_integer(), refused: non_neg_integer(), reason: String.t() | nil}
+  @typedoc """
+  The numbers of jobs that were changed and could not be changed. `reason` explains the first failure.
+  `given_up` and `resumed` count stopped jobs. `stopped` and `expired` count the retried jobs that do not run.
+  """
+  @type bulk_result() :: %{
+          done: non_neg_integer(),
+          refused: non_neg_integer(),
+          reason: String.t() | nil,
+          given_up: non_neg_integer(),
+          resumed: non_neg_integer(),
+          stopped: non_neg_integer(),
+          expired: non_neg_integer()
+        }
 
   @filters [:queue, :worker, :tag, :group, :batch, :states]
   @waiting [:scheduled, :retryable, :available]
   @final [:completed, :discarded, :cancelled]
   # The order in which jobs advance, so that a scan follows them.
   @states @waiting ++ [:executing | @final]
-  @nothing %{done: 0, refused: 0, reason: nil}
+  @counts [:done, :refused, :given_up, :resumed, :stopped, :expired]
+  @nothing @counts |> Map.new(&{&1, 0}) |> Map.put(:reason, nil)
 
   @doc false
   @spec states() :: [atom()]
@@ -108,10 +120,10 @@ defmodule Kathikon.Jobs do
   defp send_each([body | bodies], post, total) do
     case post.(body) do
       {:ok, part} ->
-        refused = total.refused + (part["refused"] || 0)
-        reason = if refused > 0, do: total.reason || part["detail"]
+        counts = Map.new(@counts, &{&1, total[&1] + (part[Atom.to_string(&1)] || 0)})
+        reason = if counts.refused > 0, do: total.reason || part["detail"]
         bodies = if part["more"], do: [%{next: part["next"]} | bodies], else: bodies
-        send_each(bodies, post, %{done: total.done + (part["done"] || 0), refused: refused, reason: reason})
+        send_each(bodies, post, Map.put(counts, :reason, reason))
 
       {:error, %{reason: :not_found}} when is_map_key(body.where, :queue) ->
         {:ok, total}

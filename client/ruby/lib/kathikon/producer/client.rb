@@ -76,8 +76,9 @@ module Kathikon
       (id = successor_of(id)) ? retry : raise
     end
 
-    # Retries a failed or cancelled job immediately, and resumes the jobs that it has stopped.
-    def retry(id) = @transport.call("POST", path(:jobs, id, :retry))
+    # Retries a failed or cancelled job immediately. Returns the number of stopped
+    # jobs that this resumes directly.
+    def retry(id) = @transport.call("POST", path(:jobs, id, :retry))["resumed"].to_i
 
     # Deletes a finished job. Deleting a job that does not exist is not an error.
     def delete(id) = delete_path(path(:jobs, id))

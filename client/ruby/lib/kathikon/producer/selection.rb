@@ -9,7 +9,8 @@ module Kathikon
   WAITING = %w[scheduled retryable available].freeze
 
   # The numbers of jobs that a bulk action changed and could not change. `reason` explains the first failure.
-  BulkResult = Struct.new(:done, :refused, :reason)
+  # `given_up` and `resumed` count stopped jobs. `stopped` and `expired` count the retried jobs that do not run.
+  BulkResult = Struct.new(:done, :refused, :reason, :given_up, :resumed, :stopped, :expired)
 
   # The jobs that match the filters of Client#jobs. The bulk actions return a BulkResult, and raise
   # ArgumentError if there is no filter.
@@ -88,7 +89,7 @@ module Kathikon
       raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
       filters = fields[:dry] ? states.map { |state| { state: state } } : [{ states: states }] # the cluster orders the states of a change
-      filters.each_with_object(BulkResult.new(0, 0)) { |filter, total| apply(action, { where: { **@where, **filter }, **fields }, total) }
+      filters.each_with_object(BulkResult.new(0, 0, nil, 0, 0, 0, 0)) { |filter, total| apply(action, { where: { **@where, **filter }, **fields }, total) }
     end
 
     # Sends a request and its continuations, and adds their responses to the total.
@@ -96,8 +97,7 @@ module Kathikon
       while body
         # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
         part = request("POST", "/v1/jobs/#{action}", body, query: action == :delete && body[:where] ? { run_ms: 0 } : {})
-        total.done += part["done"].to_i
-        total.refused += part["refused"].to_i
+        %w[done refused given_up resumed stopped expired].each { |name| total[name] += part[name].to_i }
         total.reason ||= part["detail"] if total.refused.positive?
         body = part["more"] && { next: part["next"] }
       end
