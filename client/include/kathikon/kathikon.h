@@ -652,10 +652,12 @@ struct kth_purge {
 
 KTH_API void kth_purge_init(struct kth_purge *purge);
 
-/* Removes a queue's jobs in one state, oldest first. Purging a waiting job cancels it. Call again
- * with the same struct while @purge->more is set. Jobs that enter the state after the first call
- * are skipped. Returns KTH_ERR_EXECUTING for the executing state, or KTH_ERR_NOT_FOUND if the queue
- * does not exist. */
+/* Removes a queue's jobs in one state, oldest first. If the queue has scheduled jobs that wait for
+ * other jobs, the scheduled jobs go newest first instead, so that none starts. Purging a waiting job
+ * cancels it, and a purge of waiting jobs also gives up the queue's stopped jobs. Call again with the
+ * same struct while @purge->more is set. Jobs that enter the state after the first call are skipped.
+ * Returns KTH_ERR_EXECUTING for the executing state, or KTH_ERR_NOT_FOUND if the queue does not
+ * exist. */
 KTH_API KTH_MUST enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,
                                                  struct kth_purge *purge);
 
