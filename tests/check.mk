@@ -126,7 +126,7 @@ ifneq ($(wildcard .git),)
   RELEASED      := $(BUILD)/releases/built
   RELEASED_ROWS := rows/released
   UPGRADE       := $(call scripts,upgrade)
-  SCRIPTS       += $(UPGRADE) $(call scripts,held_cluster released_rows@quick released_rails spool_releases)
+  SCRIPTS       += $(UPGRADE) $(call scripts,changed_rules held_cluster released_rows@quick released_rails spool_releases)
 else
   RELEASED_ROWS := releases
   WIDE_SCRIPTS  := $(filter-out $(call scripts,client_packages dist),$(WIDE_SCRIPTS))
@@ -160,7 +160,7 @@ $(call add_rows,held,$(RIG) --level $(HELD_LEVEL) $(SOME_RUNTIMES))
 $(call add_rows,released,$(call scripts,released_rows) core $(SOME_RUNTIMES))
 
 # These scripts are long, and the sanitizers cannot check what most of them cover.
-UNSANITIZED := applications client_elixir@core client_javascript@core client_python@core clients_failover dashboard development django \
+UNSANITIZED := applications changed_rules client_elixir@core client_javascript@core client_python@core clients_failover dashboard development django \
   lagging_nodes migrating outbox_page push readme relay_killed relay_link released_rails released_rows@quick retry_keep_going \
   spool_killed spool_releases sqs_clients sqs_failover worker_services
 ifeq ($(VARIANT),release)
