@@ -41,7 +41,7 @@ def limits(user):
 
 
 def expiry(user):
-    rules = [{}, {"schedule_in_ms": 250}, {"group": user.name, "group_ordered": True}, {"args": {"failures": 3}}]
+    rules = [{}, {"schedule_in_ms": 100}, {"group": user.name, "group_ordered": True}, {"args": {"failures": 3}}]
     user.send([user.job(expires_in_ms=ms, may_end=MAY_BE_CANCELLED, **rule) for ms in (125, 500, 2000) for rule in rules])
 
 

@@ -75,7 +75,7 @@ class BatchesTest(BrowserTest):
         batch = self.make("skipped", 1, when="succeeded", job={"worker": "publish", "queue": "skipped"})
         discard(claim("skipped", 1)[0], "no")
         self.open(FLEET, "batches/" + batch)
-        self.until_text("The job was cancelled, because the batch failed.")
+        self.until_text("The job was stopped, because the batch failed.")
 
     def test_a_batch_that_waits_for_retries_says_so(self):
         batch = self.make("repairs", 1, if_failed="wait")
