@@ -95,10 +95,13 @@ static bool walk_step(struct fsm *fsm, struct walk *walk)
     const struct batch_table *table = &fsm->batches;
     bool has_cancelled = false;
     if (walk->job != SLOT_NONE) {
-        /* A job that was retried after its batch had finished no longer belongs to that batch. */
-        has_cancelled = !job_is_finished(job_at(&fsm->jobs, walk->job)) &&
-                        !batch_has_ended(batch_at(table, walk->batch)) &&
-                        cancel_member(fsm, walk->job);
+        /* A job that was retried after its batch had finished is on its own, unless the batch was
+         * cancelled. A member can resume between two commands of that cancel. */
+        const struct batch *batch = batch_at(table, walk->batch);
+        has_cancelled =
+            !job_is_finished(job_at(&fsm->jobs, walk->job)) &&
+            (!batch_has_ended(batch) || batch_was_cancelled(batch->need, batch->when)) &&
+            cancel_member(fsm, walk->job);
         transition_give_up(fsm, walk->job);
         walk->job = slot_list_next(batch_job_links(table), walk->job);
     } else {

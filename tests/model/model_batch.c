@@ -474,8 +474,10 @@ static void cancel_tree(struct model *model, const struct model_batch *batch, ui
         struct model_job *job = model->jobs[i];
         if (job->batch != batch) continue;
         model_give_up(job);
-        if (has_ended(batch) || job->view.state >= KTH_JOB_COMPLETED) continue;
-        if (job->view.cancel_requested) continue;
+        bool was_cancelled =
+            model->level >= 11 && batch_was_cancelled(batch->row.need, batch->row.when);
+        if (has_ended(batch) && !was_cancelled) continue;
+        if (job->view.state >= KTH_JOB_COMPLETED || job->view.cancel_requested) continue;
         (job->view.state == KTH_JOB_EXECUTING ? model_request_cancel : model_cancel)(model, job);
         (*left)--;
     }

@@ -50,6 +50,8 @@ class Operators(Observer):
             for job in batch.members + [inner.callback for inner in batch.inner if inner.callback]:
                 if job.state in reached:
                     job.give_up("its batch was cancelled")
+                else:  # A repeated cancel may reach it.
+                    job.is_optional = True
         if outermost.callback and outermost.callback.state == "cancelled":
             outermost.callback.give_up("its batch was cancelled")
 
