@@ -20,6 +20,7 @@ class Limit(Enum):
     EVICTED = PROMISES, "A nearly full cluster can remove a stopped job whose cause you have given up, even if you retry that cause later."
     MOVED_GROUP = PROMISES, "A move that merges or splits ordered groups keeps no order between them."
     DUMPED_BATCH = PROMISES, "A dump has no batches, so a load gives up the callback jobs of unfinished and failed batches."
+    LAST_ATTEMPT = PROMISES, "A job that was running its last attempt during a dump is loaded as cancelled, and the load names it."
     OLD_LEVEL = PROMISES, "What happened below feature level 11 stays as it is, so an upgrade starts and resumes nothing."
 
 

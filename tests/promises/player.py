@@ -88,6 +88,8 @@ class Player(Applications, Operators):
         for job, event in self.new_events():
             if job in missing:
                 missing.remove(job)
+                if job.state == "executing" and event["to"] == "cancelled" and job.attempts and allow(Limit.LAST_ATTEMPT):
+                    job.is_optional = job.has_failed = True
                 job.state = event["to"]
                 job.place = None if job.state in FINISHED else job.place
             else:
