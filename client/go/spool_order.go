@@ -60,7 +60,7 @@ func (s *Spool) mark(markers, name string) error {
 	if err == nil {
 		var spool fs.FileInfo
 		if spool, err = os.Stat(s.directory); err == nil {
-			err = os.Chmod(markers, spool.Mode()&(fs.ModePerm|fs.ModeSetgid)|0o070)
+			err = os.Chmod(markers, spool.Mode().Perm()|0o070)
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {

@@ -45,7 +45,7 @@ static int mark_once(int folder, const char *markers, const char *name)
     if (directory < 0) return errno;
     int error = 0;
     if (is_new &&
-        (fstat(folder, &spool) != 0 || fchmod(directory, (spool.st_mode & 02777) | S_IRWXG) != 0)) {
+        (fstat(folder, &spool) != 0 || fchmod(directory, (spool.st_mode & 0777) | S_IRWXG) != 0)) {
         error = errno;
     }
     int marker = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);

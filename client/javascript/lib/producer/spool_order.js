@@ -41,7 +41,7 @@ function ignoreExisting(error) {
 export async function mark(spool, name, bodies) {
   const directories = new Set(bodies.filter((body) => body.group_ordered).map((body) => markerDirectory(spool, body)));
   for (const directory of directories) {
-    const share = async () => fs.promises.chmod(directory, ((await fs.promises.stat(spool)).mode & 0o2777) | 0o070);
+    const share = async () => fs.promises.chmod(directory, ((await fs.promises.stat(spool)).mode & 0o777) | 0o070);
     for (let tries = 1; ; tries++) { // another process can remove the empty directory
       try {
         await fs.promises.mkdir(directory).then(share, ignoreExisting);

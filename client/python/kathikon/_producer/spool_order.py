@@ -50,7 +50,7 @@ def mark(folder: str, name: str, jobs: Iterable[NewJob[Any]]) -> bool:
             try:
                 with suppress(FileExistsError):
                     os.mkdir(directory)
-                    os.chmod(directory, os.stat(folder).st_mode & 0o2777 | 0o070)
+                    os.chmod(directory, os.stat(folder).st_mode & 0o777 | 0o070)
                 with suppress(FileExistsError):
                     os.close(os.open(os.path.join(directory, name), os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o640))
                 sync_directory(directory)

@@ -73,7 +73,7 @@ defmodule Kathikon.SpoolOrder do
   end
 
   defp share(directory, markers) do
-    with {:ok, %{mode: mode}} <- File.stat(directory), do: File.chmod(markers, (mode &&& 0o2777) ||| 0o070)
+    with {:ok, %{mode: mode}} <- File.stat(directory), do: File.chmod(markers, (mode &&& 0o777) ||| 0o070)
   end
 
   # Returns the job files or markers in `listed`, latest first, or :known if its witness is still in the spool.

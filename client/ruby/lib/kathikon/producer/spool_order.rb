@@ -43,7 +43,7 @@ module Kathikon
     def create(markers, name, tries = MARK_TRIES)
       ignoring(Errno::EEXIST) do
         Dir.mkdir(markers)
-        File.chmod((File.stat(@directory).mode & 0o2777) | 0o070, markers)
+        File.chmod((File.stat(@directory).mode & 0o777) | 0o070, markers)
       end
       ignoring(Errno::EEXIST) { File.new("#{markers}/#{name}", "wx", 0o640).close }
       File.open(markers, &:fsync)
