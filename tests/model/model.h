@@ -158,6 +158,7 @@ struct model_batch {
     struct slice owner;   /* a pattern of queues; empty: none */
     struct batch_row row; /* all that the outside sees */
     unsigned depth;
+    uint64_t seq; /* The model's seq when the batch was opened. */
     struct model_batch *outer;
     bool counts_once;   /* It was opened at level 10. */
     bool cancels_inner; /* It was cancelled at level 10. */

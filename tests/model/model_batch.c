@@ -405,6 +405,7 @@ static void apply_open(struct model *model, const struct command_batch_open *ope
     }
     if (batch == NULL) {
         batch = add(model, open);
+        batch->seq = model->seq;
         if (outer != NULL) {
             batch->row.outer = open->outer;
             batch->outer = outer;

@@ -122,10 +122,11 @@ static void check_number(const struct words *line, uint64_t number)
 }
 
 /* purge ... -> removed left, and "more" if the command's bound ended it */
-static void check_purge(const struct words *line, struct slice body)
+static void check_purge(struct world *world, const struct words *line, struct slice body)
 {
     struct purge_result purge;
     if (purge_result_decode(body, &purge) != KTH_OK) blame("the result cannot be decoded");
+    world->purge_order_max = purge.order_max;
     bool more = line->wanted_count > 2 && strcmp(line->wanted[2], "more") == 0;
     if (line->wanted_count < 2) return;
     if (parse_number(line->wanted[0]) != purge.removed ||
@@ -218,7 +219,7 @@ void check_result(struct world *world, const struct words *line, struct slice re
     case COMMAND_BATCH_CLOSE:
     case COMMAND_BATCH_CANCEL: check_batch_row(line, header); break;
     case COMMAND_DEAD: check_dead(line, header.body); break;
-    case COMMAND_QUEUE_PURGE: check_purge(line, header.body); break;
+    case COMMAND_QUEUE_PURGE: check_purge(world, line, header.body); break;
     default: check_moved(line, header.body); break;
     }
 }

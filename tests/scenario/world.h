@@ -51,6 +51,7 @@ struct world {
     bool is_list;      /* The pending commands form one list of actions. */
     struct buffer log; /* Every log entry, each with its size. */
     uint64_t index;
+    uint64_t purge_order_max; /* From the result of the last purge. */
 };
 
 void world_begin(struct world *world);

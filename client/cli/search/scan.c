@@ -230,23 +230,37 @@ enum kth_status scan_state(struct scan *scan, uint8_t state)
     return status;
 }
 
-static bool may_have_stopped_jobs(const struct scan *scan)
+/* Returns false if the query that @encode writes rules out the jobs that it seeks. */
+static bool may_have(const struct scan *scan,
+                     void (*encode)(struct buffer *to, const struct query_dependents *query))
 {
     const struct query_dependents query = {.queue = scan->filter.by.queue};
     struct call call;
     client_query(scan->client, &call);
-    command_encode_stopped_query(&call.command, &query);
+    encode(&call.command, &query);
     (void)client_request(scan->client, &call);
     bool may_exist = bulk_jobs_may_exist(&call);
     call_release(&call);
     return may_exist;
 }
 
+enum kth_status scan_unselected_dependents(struct scan *scan)
+{
+    const unsigned states = scan->filter.states;
+    if ((states & STATE(SCHEDULED)) != 0 || !may_have(scan, command_encode_query_dependents)) {
+        return KTH_OK;
+    }
+    scan->filter.states = STATE(SCHEDULED);
+    enum kth_status status = scan_state(scan, KTH_JOB_SCHEDULED);
+    scan->filter.states = states;
+    return status;
+}
+
 enum kth_status scan_sweep(struct scan *scan, enum bulk_sweep sweep)
 {
     const struct filter filter = scan->filter;
     if (sweep == SWEEP_NONE) return KTH_OK;
-    if (sweep == SWEEP_STOPPED && !may_have_stopped_jobs(scan)) return KTH_OK;
+    if (sweep == SWEEP_STOPPED && !may_have(scan, command_encode_stopped_query)) return KTH_OK;
     scan->sweep = sweep;
     scan->sweep_until_ms = filter.by.until_ms;
     scan->filter.states = STATE(CANCELLED);

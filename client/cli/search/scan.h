@@ -35,6 +35,9 @@ struct scan {
  * and sets the client's error message. */
 enum kth_status scan_state(struct scan *scan, uint8_t state);
 
+/* Visits the scheduled matches if the filter excludes that state, unless no job waits for another job. */
+enum kth_status scan_unselected_dependents(struct scan *scan);
+
 /* Works like scan_state() for the jobs of @sweep, whatever the filter's states. */
 enum kth_status scan_sweep(struct scan *scan, enum bulk_sweep sweep);
 

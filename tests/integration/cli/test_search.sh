@@ -162,6 +162,21 @@ expect_text screen 'this will cancel 2 jobs'
 finds 'older counted' --queue growing --state available
 passed 'an action asks again if more jobs match after the question'
 
+pack=$(kathikon enqueue pack --queue ship)
+quietly kathikon enqueue counted --queue ship --after "$pack"
+stop_new_job() {
+  charge=$(kathikon enqueue charge --queue charge)
+  quietly kathikon enqueue late --queue ship --after "$charge"
+  quietly kathikon cancel "$charge"
+  echo "$charge" >charge
+  printf 'y\ny\n'
+}
+answer 'cancel --queue ship --state available' stop_new_job || fail "$(cat screen)"
+quietly kathikon retry "$pack" "$(cat charge)"
+finds counted --queue ship --state cancelled
+finds late --queue ship --state scheduled
+passed 'a cancel gives up the jobs that it stops, but spares a stopped job that arrives after the count'
+
 first=$(kathikon enqueue one --queue ids) second=$(kathikon enqueue two --queue ids)
 says 0 "$second: available" move "$first" "$second" --to moved
 says 0 "$second: available" change "$first" "$second" --priority 3
