@@ -119,7 +119,9 @@ static void mark_cancelled(const struct model *model, struct model_batch *batch)
 static void prevent(struct model *model, struct model_batch *batch, struct model_job *job)
 {
     job->view.errors[job->view.error_count++] = (struct kth_job_error){
-        .at_ms = model->wall_ms, .reason = model_bytes(slice_text(BATCH_ERROR_PREVENTED))};
+        .at_ms = model->wall_ms,
+        .reason = model_bytes(
+            slice_text(model->level >= 11 ? BATCH_ERROR_STOPPED : BATCH_ERROR_PREVENTED))};
     model_cancel_as(model, job, model_batch_has_dead_letter(model, batch) ? CLASS_WORK : CLASS_UNDO,
                     batch->may_reopen ? model_callback_link(batch) : MODEL_NO_LINK);
 }

@@ -130,9 +130,10 @@ enum before_kind {
 /* Returns true if a batch with the condition @when creates its callback job for this outcome. */
 bool batch_makes_job(uint8_t when, bool succeeded);
 
-/* The error of a callback job that is stored as cancelled. */
+/* The error of a callback job that is stored as cancelled, at feature level 10 and since level 11. */
 #define BATCH_ERROR_PREVENTED \
     "the batch failed; retry this job after its members have been repaired"
+#define BATCH_ERROR_STOPPED "the batch failed; retry its failed members"
 
 /* A cancelled batch is stored with this `need` and BATCH_WHEN_SUCCEEDED. No batch can have that
  * many members, so the batch fails and creates no callback job. Clients that predate batch

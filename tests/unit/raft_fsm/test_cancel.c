@@ -145,7 +145,7 @@ TEST(a_finished_job_cannot_be_cancelled_and_the_state_is_named)
     fail.token = held(fx, 1);
     assert_int_equal(fx_fail_with(fx, &fail), KTH_OK);
     assert_int_equal(fx_cancel(fx, 1, 0), KTH_ERR_STATE);
-    assert_text(fx, "the job is discarded");
+    assert_text(fx, "the job is discarded; delete it to keep it from being retried");
     assert_int_equal(fx_enqueue(fx, 2), KTH_OK);
     assert_int_equal(fx_cancel(fx, 2, 0), KTH_OK);
     assert_int_equal(fx_cancel(fx, 2, 0), KTH_OK); /* asked again, since the answer was lost */
