@@ -102,5 +102,6 @@ void encode_decoded(struct buffer *to, const struct command *command)
 #undef X
     default: abort();
     }
+    if (command->type == COMMAND_DEAD && command->dead.reports) command_want_report(to, 0);
     to->data[HEADER_VERSION] = command->bytes.data[HEADER_VERSION];
 }
