@@ -361,10 +361,6 @@ static void on_call_error(struct call_engine *calls, struct call *call,
     bool move = false;          /* Try another node. */
     bool maybe_applied = false; /* The call may have taken effect. */
     bool pause = true;
-    if (error->status == KTH_ERR_VERSION && command_drop_report(&call->command)) {
-        open_calls_return(&calls->open, call, now_ms);
-        return;
-    }
     switch (error->status) {
     case KTH_ERR_NOT_LEADER:
         move = true;
@@ -461,6 +457,22 @@ static void on_broken(struct call_engine *calls, const struct protocol_event *ev
     if (endpoints_are_http(&calls->endpoints)) finish_all(calls, KTH_ERR_TIMEOUT);
 }
 
+/* Sends @call again in an older form if the cluster lacks the newer one, or else handles the @error. */
+static void on_error(struct call_engine *calls, struct call *call, const struct wire_error *error,
+                     uint64_t now_ms)
+{
+    if (error->status == KTH_ERR_FORMAT && query_wants_links(buffer_slice(&call->command))) {
+        call->lacks_links = true;
+        open_calls_return(&calls->open, call, now_ms);
+    } else if (is_permanent_error(calls, error)) {
+        finish_rejected(calls, call, error->status, error->text);
+    } else if (error->status == KTH_ERR_VERSION && command_drop_report(&call->command)) {
+        open_calls_return(&calls->open, call, now_ms);
+    } else {
+        on_call_error(calls, call, error, now_ms);
+    }
+}
+
 static void handle_event(struct call_engine *calls, const struct protocol_event *event,
                          uint64_t now_ms)
 {
@@ -487,15 +499,7 @@ static void handle_event(struct call_engine *calls, const struct protocol_event 
         }
         call = open_calls_find(&calls->open, event->request_id);
         if (call == NULL) break;
-        if (event->error.status == KTH_ERR_FORMAT &&
-            query_wants_links(buffer_slice(&call->command))) {
-            call->lacks_links = true;
-            open_calls_return(&calls->open, call, now_ms);
-        } else if (is_permanent_error(calls, &event->error)) {
-            finish_rejected(calls, call, event->error.status, event->error.text);
-        } else {
-            on_call_error(calls, call, &event->error, now_ms);
-        }
+        on_error(calls, call, &event->error, now_ms);
         break;
     case PROTOCOL_BROKEN: on_broken(calls, event, now_ms); break;
     }

@@ -234,8 +234,9 @@ static void settle_dependency(struct fsm *fsm, uint32_t slot, enum verdict verdi
     if (edge.list == DEPENDENTS_UNMET) {
         remove_edge(fsm, slot);
         transition_forget_dependency(fsm, edge.dependent, edge.place);
-        if (!is_met)
+        if (!is_met) {
             transition_end_link(fsm, edge.dependent, &(struct job_link){.kind = LINK_NEEDS});
+        }
     } else if (is_met) {
         remove_edge(fsm, slot);
         transition_dependency_met(fsm, edge.dependent, edge.place);

@@ -37,8 +37,9 @@ void transition_remove(struct fsm *fsm, uint32_t slot)
     if (job_may_have_options(job_at(&fsm->jobs, slot))) {
         reruns_forget_if_failed(fsm, slot);
         reruns_forget_copies(fsm, slot);
-        if (job_at(&fsm->jobs, slot)->state == KTH_JOB_CANCELLED)
+        if (job_at(&fsm->jobs, slot)->state == KTH_JOB_CANCELLED) {
             transition_dependency_leave(fsm, slot);
+        }
     }
     struct job *job = move_leave(fsm, slot);
     idle_queue_job_removed(fsm, job->queue);
