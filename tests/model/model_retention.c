@@ -136,7 +136,10 @@ static enum model_class classify(const struct model *model, const struct model_j
 {
     bool is_member = job->batch != NULL && !job->batch->deleted;
     bool is_awaited = retry_is_awaited(model, job);
-    enum model_class own = is_awaited ? CLASS_WORK : model_own_class(job);
+    const struct model_batch *waiting = model_is_stopped(job) ? job->link.batch : NULL;
+    bool is_needed =
+        waiting != NULL && (model_is_unfinished(waiting) || waiting->row.discarded > 0);
+    enum model_class own = is_awaited || is_needed ? CLASS_WORK : model_own_class(job);
     if (own == CLASS_WORK && !job->kept.is_overdue) return own;
     if (own == CLASS_WORK && model_is_stopped(job)) return CLASS_STOPPED_WORK;
     if (job->kept.is_overdue) own = model_is_stopped(job) ? CLASS_STOPPED_UNDO : CLASS_NONE;
