@@ -43,7 +43,7 @@ def starts_early(known, job):
 
 
 def starts_against_its_key(known, job):
-    may_be_old = job.is_revived and allow(Limit.OLD_VERSION)
+    may_be_old = (job.is_revived and allow(Limit.OLD_VERSION)) or job.is_old
     for other in known.rivals(job):
         # A job with dependencies needs a run that follows them, unless the job is itself only a version.
         is_newer = other.replace and other.born > job.born and (job.replace or not job.after)

@@ -19,6 +19,8 @@ class Player(Applications, Operators):
             else:
                 getattr(self, "do_" + step.verb.replace("-", "_"))(*filter(None, [step.name]), **step.options)
                 self.observe()
+        if any(step.options.get("forget") for step in steps):  # A pin can keep a dead letter beyond that step.
+            self.notice_removals(self.select(["discarded"]))
         for job in self.known.jobs.values():
             self.record(job, judges.judge_end(self.known, job))
 

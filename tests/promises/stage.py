@@ -4,6 +4,7 @@ import os
 import random
 import subprocess
 import tempfile
+import time
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -118,8 +119,7 @@ class Stage:
             self.http.call("POST", f"/v1/jobs/{self.http.call('POST', '/v1/jobs', ballast)['id']}/cancel")
             self.http.call("POST", f"/v1/batches/{self.http.call('POST', '/v1/batches', {'when': 'failed', 'job': ballast})['id']}/close")
         for _ in range(2):  # A record is safe for a second after it has finished.
-            self.has_timers = True
-            self.wait()
+            time.sleep(1.05)  # A full cluster may reject the job that wait() needs.
             if not any("rejected" in self.http.attempt("POST", "/v1/jobs", ballast) for _ in range(1000)):
                 raise Failure("the memory does not fill")
         self.cli("queues", "purge", "ballast", "--state", "available")
