@@ -36,7 +36,7 @@ const handled = (a_run) => a_run.done + a_run.refused + (a_run.stopped ?? 0) + (
 function say_outcome({verb, extra, done, refused, detail, unknown = 0, remark = "", ...counts}, missing = "") {
   const rejections = refused ? ` ${many(refused, "was", "were")} rejected${missing ? ". " + missing : ": " + detail}` : "";
   const doubts = unknown ? ` The outcome for ${many(unknown, "job")} is unknown.` : "";
-  say(`${many(done, "job was", "jobs were")} ${outcome_of(verb, extra)}.` + other_counts_text(counts) + remark + doubts + rejections,
+  say(`${many(done, "job was", "jobs were")} ${outcome_of(verb, extra)}.` + remark + other_counts_text(counts) + doubts + rejections,
     refused + unknown > 0);
 }
 
