@@ -181,7 +181,7 @@ static void index_redos(struct load_graph *graph)
 
 bool load_graph_index(struct load_graph *graph)
 {
-    struct vertex *jobs = (struct vertex *)graph->jobs.data;
+    struct vertex *jobs = (void *)graph->jobs.data;
     size_t count = graph->jobs.size / sizeof(*jobs);
     size_t edges = graph->edges.size / sizeof(struct edge);
     size_t kept = 0;
@@ -241,7 +241,7 @@ static void visit(struct load_graph *graph, const struct kth_id *id, bool with_r
 
 bool load_graph_select(struct load_graph *graph, enum graph_flag roots, bool with_results)
 {
-    struct vertex *jobs = (struct vertex *)graph->jobs.data;
+    struct vertex *jobs = (void *)graph->jobs.data;
     size_t count = graph->jobs.size / sizeof(*jobs);
     struct buffer stack;
     buffer_init(&stack, SIZE_MAX);
