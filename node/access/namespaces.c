@@ -17,7 +17,8 @@ static void put_batch(struct buffer *to, const struct authorization *a)
 {
     struct command_batch_open open = authorized_command(a)->batch_open;
     open.owner = rights_owner_pattern(&a->caller->rights);
-    command_encode_batch_open_owned(to, &open);
+    open.is_when_default = false; /* It concerns only a callback job, and excludes an owner. */
+    command_encode_batch_open(to, &open);
 }
 
 /* Encodes the command with a namespace for each unique key. */

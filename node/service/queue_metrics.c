@@ -83,12 +83,12 @@ static void add_unknown_task(struct metrics *m, const struct cause_row *row)
 
 static void add_unknown_tasks(struct collector *c)
 {
-    struct query_causes query = {.limit = KTH_PAGE_MAX};
+    struct query_causes query = {.limit = KTH_PAGE_MAX, .unknown_tasks = true};
     for (uint32_t page = 0; page < CAUSE_PAGES && (page == 0 || query.cursor.size > 0); page++) {
         struct result_header header;
         struct reader body;
         struct cause_row row;
-        command_encode_unknown_tasks(&c->query, &query);
+        command_encode_query_causes(&c->query, &query);
         buffer_clear(&c->page);
         replica_query_causes(c->service->replica, buffer_slice(&c->query), NULL, &c->page);
         buffer_clear(&c->query);

@@ -33,7 +33,8 @@ static size_t finish_bytes(const uint8_t *at, size_t left)
     return size > left ? 0 : (size_t)size;
 }
 
-enum kth_status decode_enqueue(struct slice body, struct command *out, const char **why)
+enum kth_status decode_enqueue(struct slice body, const struct command_version *version,
+                               struct command *out, const char **why)
 {
     if (body.size < ITEMS_AT) return malformed(why);
     uint16_t count = get_u16(body.data);
@@ -49,11 +50,13 @@ enum kth_status decode_enqueue(struct slice body, struct command *out, const cha
     if (offset != body.size) return malformed(why);
 
     out->enqueue.count = count;
+    out->enqueue.version = version->number;
     out->enqueue.items = slice_of(body.data + ITEMS_AT, body.size - ITEMS_AT);
     return KTH_OK;
 }
 
-enum kth_status decode_complete(struct slice body, struct command *out, const char **why)
+enum kth_status decode_complete(struct slice body, const struct command_version *version,
+                                struct command *out, const char **why)
 {
     if (body.size < ITEMS_AT) return malformed(why);
     uint16_t count = get_u16(body.data);
@@ -69,6 +72,7 @@ enum kth_status decode_complete(struct slice body, struct command *out, const ch
     if (offset != body.size) return malformed(why);
 
     out->complete.count = count;
+    out->complete.is_late = version->number == COMPLETE_VERSION_LATE;
     out->complete.items = slice_of(body.data + ITEMS_AT, body.size - ITEMS_AT);
     return KTH_OK;
 }

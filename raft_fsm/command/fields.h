@@ -130,24 +130,6 @@ SLICE_FIELD(16)
 SLICE_FIELD(32)
 #undef SLICE_FIELD
 
-/* A group filter must be the first field, because it sets the version in the header before it. The
- * version decides whether the field is present, so command_decode() reads the field. */
-void put_field_group_filter(struct buffer *to, const struct slice *field);
-#define get_field_group_filter(from, field) (void)(field)
-
-/* The task of QUERY_HOLDER follows the same rules. */
-void put_field_task_filter(struct buffer *to, const struct slice *field);
-#define get_field_task_filter(from, field) (void)(field)
-
-/* These prefixes work like a group filter, and are absent if they are zero. */
-struct preview_totals;
-void put_field_kept_prefix(struct buffer *to, const uint16_t *field);
-void put_field_revision_prefix(struct buffer *to, const uint64_t *field);
-void put_field_totals_prefix(struct buffer *to, const struct preview_totals *it);
-#define get_field_kept_prefix(from, field)     (void)(field)
-#define get_field_revision_prefix(from, field) (void)(field)
-#define get_field_totals_prefix(from, field)   (void)(field)
-
 /* The flags of QUERY_FIND share a u8. */
 static inline void put_field_find_flags(struct buffer *to, const struct query_search *field)
 {

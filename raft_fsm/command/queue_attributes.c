@@ -91,6 +91,9 @@ enum kth_status validate_queue_attributes(const struct command_queue_attributes 
         enum kth_status status = validate_queue_set(&settings, why);
         if (status != KTH_OK) return status;
     }
+    if ((set->kept & ~queue_settings_parts(set->mask)) != 0) {
+        return reject("only the parts of a selected backoff or retention can be kept", why);
+    }
     if (set->parts > ATTRIBUTES_ALL) {
         return reject("attribute mask is invalid; it must be 0 to 7", why);
     }

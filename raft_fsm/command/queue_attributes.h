@@ -83,8 +83,6 @@ uint16_t queue_settings_parts(uint32_t mask);
 void queue_settings_copy_fields(struct kth_queue_settings *to,
                                 const struct kth_queue_settings *from, uint16_t fields);
 
-#define QUEUE_ATTRIBUTES_VERSION_KEPT 3u
-
 /* Changes attributes and settings in one step, and creates the queue if necessary. The result is a
  * struct queue_facts.
  *
@@ -98,9 +96,8 @@ struct command_queue_attributes {
     struct queue_attributes attributes;
     uint16_t kept; /* Version 3: those of queue_settings_parts(mask) that keep their values. */
 };
-#define FIELDS_command_queue_attributes(F)                                                      \
-    F(kept_prefix, kept), F(u32, mask), F(settings, settings), F(slice16, queue), F(u8, parts), \
-        ATTRIBUTE_FIELDS(F)
+#define FIELDS_command_queue_attributes(F) \
+    F(u32, mask), F(settings, settings), F(slice16, queue), F(u8, parts), ATTRIBUTE_FIELDS(F)
 
 /* Requests the struct queue_facts of `queue`. If `queue` is empty, requests a page of the queues
  * whose names start with `prefix`. Any permission on a queue is enough to see its facts. */

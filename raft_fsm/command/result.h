@@ -208,7 +208,7 @@ struct dead_result {
 void dead_result_encode(struct buffer *to, const struct dead_result *it);
 enum kth_status dead_result_decode(struct slice body, struct dead_result *result_out);
 
-/* What retries have done besides making jobs wait or run. See command_want_report(). */
+/* What retries have done besides making jobs wait or run. A retry asks for it with `reports`. */
 struct retry_report {
     uint32_t resumed; /* Stopped jobs whose direct cause was retried, and has not ended at once. */
     uint32_t stopped; /* Retried jobs that have stopped again. */

@@ -180,8 +180,8 @@ static void encode_step(struct run *run)
     case 1: command_encode_claim(to, &claim); break;
     case 2:
     case 7:
-        command_encode_retry(to, &(struct command_retry){.id = some_id(run)});
-        command_set_strict(to, run->index % 2 != 0);
+        command_encode_retry(
+            to, &(struct command_retry){.id = some_id(run), .is_strict = run->index % 2 != 0});
         break;
     case 3: command_encode_cancel(to, &(struct command_cancel){.id = some_id(run)}); break;
     case 4: command_encode_delete(to, &(struct command_delete){.id = some_id(run)}); break;

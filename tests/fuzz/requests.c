@@ -4,7 +4,6 @@
 
 #include "node/access/scoped_ids.h"
 #include "raft_fsm/command/decode.h"
-#include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job_options.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
@@ -146,14 +145,9 @@ static void put_batch_open(struct requests *r, struct buffer *to)
         open.job = buffer_slice(&job);
         open.note = slice_text(queue->secret);
     }
-    if (shape >= 0xf0) {
-        open.owner = slice_text("shop.*");
-        command_encode_batch_open_owned(to, &open);
-    } else if (shape >= 0xd0) {
-        command_encode_batch_open_patient(to, &open);
-    } else {
-        command_encode_batch_open(to, &open);
-    }
+    if (shape >= 0xf0) open.owner = slice_text("shop.*");
+    open.patient = shape >= 0xd0 && shape < 0xf0;
+    command_encode_batch_open(to, &open);
     buffer_release(&job);
 }
 
@@ -215,50 +209,65 @@ static struct slice some_text(struct requests *r, const char *field)
     return read_slice(&r->input, size < reader_left(&r->input) ? size : 0);
 }
 
-#define FILL_u8(field)              (it->field = (uint8_t)some_number(r))
-#define FILL_u16(field)             (it->field = (uint16_t)some_number(r))
-#define FILL_u32(field)             (it->field = (uint32_t)some_number(r))
-#define FILL_u64(field)             (it->field = some_number(r))
-#define FILL_flag(field)            (it->field = choose(r, 2) == 1)
-#define FILL_id(field)              (it->field = some_id(r))
-#define FILL_bytes(field)           (it->field = some_text(r, #field))
-#define FILL_slice16(field)         FILL_bytes(field)
-#define FILL_slice32(field)         FILL_bytes(field)
-#define FILL_size16(field)          (void)0
-#define FILL_size32(field)          (void)0
-#define FILL_settings(field)        (it->field.paused = (uint8_t)choose(r, 2))
-#define FILL_group_filter(field)    FILL_bytes(field)
-#define FILL_task_filter(field)     FILL_bytes(field)
-#define FILL_find_flags(field)      (FILL_flag(field.newest), FILL_flag(field.deep))
-#define FILL_kept_prefix(field)     FILL_u16(field)
-#define FILL_revision_prefix(field) FILL_u64(field)
-#define FILL_totals_prefix(field)   FILL_u32(field.new_queues)
-#define FILL(kind, field)           FILL_##kind(field)
+#define FILL_u8(field)         (it->field = (uint8_t)some_number(r))
+#define FILL_u16(field)        (it->field = (uint16_t)some_number(r))
+#define FILL_u32(field)        (it->field = (uint32_t)some_number(r))
+#define FILL_u64(field)        (it->field = some_number(r))
+#define FILL_flag(field)       (it->field = choose(r, 2) == 1)
+#define FILL_id(field)         (it->field = some_id(r))
+#define FILL_bytes(field)      (it->field = some_text(r, #field))
+#define FILL_slice16(field)    FILL_bytes(field)
+#define FILL_slice32(field)    FILL_bytes(field)
+#define FILL_size16(field)     (void)0
+#define FILL_size32(field)     (void)0
+#define FILL_settings(field)   (it->field.paused = (uint8_t)choose(r, 2))
+#define FILL_find_flags(field) (FILL_flag(field.newest), FILL_flag(field.deep))
+#define FILL(kind, field)      FILL_##kind(field)
 
-#define X(name, body, type)                                              \
-    static void put_##body##_body(struct requests *r, struct buffer *to) \
-    {                                                                    \
-        struct name fields, *it = &fields;                               \
-        memset(it, 0, sizeof(fields));                                   \
-        FIELDS_##name(FILL);                                             \
-        FIELDS_##name(PUT_FIELD);                                        \
+/* Fills the main field that a later version of the command @it adds. */
+static void fill_added(struct requests *r, struct command *it)
+{
+    switch (it->type) {
+    case QUERY_SEARCH:
+    case QUERY_ERRORS:
+    case QUERY_ERROR_TYPES: FILL_bytes(search.group); break;
+    case QUERY_FIND: FILL_bytes(query_find.search.group); break;
+    case QUERY_DEAD: FILL_bytes(query_dead.filter.group); break;
+    case COMMAND_DEAD: FILL_bytes(dead.filter.group); break;
+    case QUERY_HOLDER: FILL_bytes(query_holder.task); break;
+    case QUERY_PREVIEW: FILL_u32(query_preview.totals.new_queues); break;
+    case COMMAND_QUEUE_ATTRIBUTES: FILL_u16(queue_attributes.kept); break;
+    default: break;
+    }
+}
+
+#define X(name, body, ...)                                                              \
+    static void put_##body##_body(struct requests *r, uint16_t type, struct buffer *to) \
+    {                                                                                   \
+        struct command command;                                                         \
+        struct name *it = &command.body;                                                \
+        memset(&command, 0, sizeof(command));                                           \
+        command.type = type;                                                            \
+        fill_added(r, &command);                                                        \
+        FIELDS_##name(FILL);                                                            \
+        encode_##body(to, type, it);                                                    \
     }
 LISTED_BODY_TABLE(X)
 #undef X
 
 /* The remaining bodies are empty. requests_next() has an encoder for those that users may send. */
-#define X(name, body, type)                                              \
-    static void put_##body##_body(struct requests *r, struct buffer *to) \
-    {                                                                    \
-        (void)r;                                                         \
-        (void)to;                                                        \
+#define X(name, body, ...)                                                              \
+    static void put_##body##_body(struct requests *r, uint16_t type, struct buffer *to) \
+    {                                                                                   \
+        (void)r;                                                                        \
+        command_end(to, command_begin(to, type, COMMAND_VERSION));                      \
     }
 CUSTOM_BODY_TABLE(X)
 #undef X
 
 static const struct kind {
     uint16_t type;
-    void (*put_body)(struct requests *r, struct buffer *to);
+    void (*put_body)(struct requests *r, uint16_t type, struct buffer *to);
 } kinds[] = {
 #define X(type, number, name, body, ...) {type, put_##body##_body},
     ALL_TABLES(X)
@@ -288,11 +297,7 @@ void requests_next(struct requests *r, struct buffer *to)
     case COMMAND_SESSION_OPEN:
         command_encode_session_open(to, &(struct command_session_open){.session = some_id(r)});
         break;
-    default: {
-        size_t at = command_begin(to, kind.type);
-        if (kind.put_body != NULL) kind.put_body(r, to);
-        command_end(to, at);
-    }
+    default: kind.put_body(r, kind.type, to);
     }
     if (to->size == 0 || choose(r, 16) != 15) return;
     size_t at = read_u16(&r->input) % to->size;

@@ -417,11 +417,12 @@ static void put_leased_verb(struct commands *commands, const struct model *model
             snooze.throttle = (uint8_t)below(commands, 3);
             snooze.reason = progress.note;
         }
-        command_encode_whole_snooze(to, &snooze);
+        command_encode_snooze(to, &snooze);
         break;
     case 1: command_encode_release(to, &release); break;
     default:
-        (percent(commands, 50) ? command_encode_extend : command_encode_visibility)(to, &extend);
+        extend.is_visibility = !percent(commands, 50);
+        command_encode_extend(to, &extend);
         break;
     }
 }
@@ -549,8 +550,9 @@ static void put_queue(struct commands *commands, struct buffer *to)
     case 2: command_encode_queue_purge(to, &purge); break;
     case 3:
         if (percent(commands, 50)) purge.state = KTH_JOB_EXECUTING;
-        (purge.limit % 2 == 0 ? command_encode_queue_purge_executing
-                              : command_encode_closing_purge)(to, &purge);
+        purge.may_be_executing = true;
+        purge.closes_queue = purge.limit % 2 != 0;
+        command_encode_queue_purge(to, &purge);
         break;
     case 4: command_encode_queue_pause(to, &pause); break;
     case 5:
@@ -614,10 +616,14 @@ static void put_operate(struct commands *commands, struct buffer *to)
     case 1:
     case 2: command_encode_retry(to, &retry); break;
     case 3:
-        (change.priority % 2 == 0 ? command_encode_strict_change
-                                  : command_encode_change_reset)(to, &change);
+        change.resets_attempts = true;
+        change.is_strict = change.priority % 2 == 0;
+        command_encode_change(to, &change);
         break;
-    case 4: command_encode_postponement(to, &change); break;
+    case 4:
+        change.is_postponement = true;
+        command_encode_change(to, &change);
+        break;
     default: command_encode_change(to, &change); break;
     }
 }
@@ -727,10 +733,12 @@ static void put_redrive(struct commands *commands, const struct model *model, st
     for (unsigned i = model->job_count; i > 0; i--) {
         const struct model_job *job = model->jobs[i - 1];
         if (!job->holds || job->view.state == KTH_JOB_EXECUTING || percent(commands, 70)) continue;
-        const struct command_change change = {
-            .id = job->view.id, .mask = CHANGE_QUEUE, .queue = some_queue(commands)};
-        bool is_strict = percent(commands, 50);
-        (is_strict ? command_encode_strict_change : command_encode_change_reset)(to, &change);
+        struct command_change change = {.id = job->view.id,
+                                        .mask = CHANGE_QUEUE,
+                                        .queue = some_queue(commands),
+                                        .resets_attempts = true};
+        change.is_strict = percent(commands, 50);
+        command_encode_change(to, &change);
         return;
     }
     put_command(commands, model, to);

@@ -111,12 +111,11 @@ static void put_open(struct commands *commands, const struct model *model, struc
     if (open.job.size == 0 && percent(commands, 50)) {
         open.owner = slice_text(percent(commands, 70) ? "a*" : "b");
         open.patient = percent(commands, 30);
-        command_encode_batch_open_owned(to, &open);
     } else {
         open.patient = percent(commands, 30);
         open.is_when_default = percent(commands, model->level >= 10 ? 30 : 2);
-        command_encode_batch_open_as_given(to, &open);
     }
+    command_encode_batch_open(to, &open);
     buffer_release(&job);
 }
 

@@ -122,7 +122,7 @@ static void put_open(struct prng *prng, const struct model *model, struct kth_id
     open.patient = prng_percent(prng, 15);
     if (prng_percent(prng, 20)) open.need = (uint32_t)prng_between(prng, 1, 3);
     if (prng_percent(prng, 20)) open.when = (uint8_t)prng_below(prng, 3);
-    command_encode_batch_open_as_given(to, &open);
+    command_encode_batch_open(to, &open);
     buffer_release(&job);
     buffer_release(&options);
 }
@@ -194,12 +194,7 @@ static void put_outcome(struct prng *prng, const struct kth_job *job, struct buf
 
 static void put_retry(const struct kth_job *job, bool is_strict, struct buffer *to)
 {
-    struct buffer command;
-    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    command_encode_retry(&command, &(struct command_retry){.id = job->id});
-    command_set_strict(&command, is_strict);
-    buffer_put(to, command.data, command.size);
-    buffer_release(&command);
+    command_encode_retry(to, &(struct command_retry){.id = job->id, .is_strict = is_strict});
 }
 
 /* Appends what an operator may do with @job. A rerun gets @id. */
@@ -211,9 +206,11 @@ static void put_repair(struct prng *prng, const struct kth_job *job, struct kth_
     if (choice < (has_failed ? 10 : 60)) {
         command_encode_cancel(to, &(struct command_cancel){.id = job->id, .flags = CANCEL_REQUEST});
     } else if (!has_failed) {
-        const struct command_change redrive = {
-            .id = job->id, .mask = CHANGE_QUEUE, .queue = slice_text(FLOW_QUEUE)};
-        command_encode_change_reset(to, &redrive);
+        const struct command_change redrive = {.id = job->id,
+                                               .mask = CHANGE_QUEUE,
+                                               .queue = slice_text(FLOW_QUEUE),
+                                               .resets_attempts = true};
+        command_encode_change(to, &redrive);
     } else if (choice < 15) {
         command_encode_rerun(to, &(struct command_rerun){.of = job->id, .id = id});
     } else if (choice < 25) {

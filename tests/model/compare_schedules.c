@@ -78,7 +78,8 @@ static bool same_rows(const struct fsm *fsm, const struct model_schedule **list,
             ask_row(fsm, &query, &answer, true, &row) && slice_equal(row.name, list[i]->row.name);
         cursor = list[i]->row.name;
         buffer_clear(&query);
-        command_encode_query_whole_schedule(&query, cursor);
+        command_encode_schedule_name(&query, QUERY_SCHEDULE, cursor);
+        query_raise_version(&query, 0);
         same =
             same && ask_row(fsm, &query, &answer, false, &row) && same_bytes(&row, &list[i]->row);
     }

@@ -68,12 +68,8 @@ void put_batch(struct world *world, struct words *words)
         schedule_job_encode(&job, &spec);
     }
     open.job = buffer_slice(&job);
-    if (owner != NULL) {
-        open.owner = slice_text(owner);
-        command_encode_batch_open_owned(&world->commands, &open);
-    } else {
-        command_encode_batch_open_as_given(&world->commands, &open);
-    }
+    if (owner != NULL) open.owner = slice_text(owner);
+    command_encode_batch_open(&world->commands, &open);
     buffer_release(&job);
     buffer_release(&options);
     world_name(world, end)->id = batch_job_id(&open.id);

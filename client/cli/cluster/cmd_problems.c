@@ -193,7 +193,8 @@ static enum kth_status causes_report(struct kth_client *client, const struct bac
                                      struct backlog *backlog)
 {
     struct query_causes query = {.limit = KTH_PAGE_MAX,
-                                 .queue = slice_text(backlog == NULL ? "" : backlog->queue)};
+                                 .queue = slice_text(backlog == NULL ? "" : backlog->queue),
+                                 .unknown_tasks = backlog == NULL};
     struct call call;
     enum kth_status status;
     client_query(client, &call);
@@ -201,8 +202,7 @@ static enum kth_status causes_report(struct kth_client *client, const struct bac
         struct reader page;
         struct cause_row row;
         buffer_clear(&call.command);
-        (backlog == NULL ? command_encode_unknown_tasks
-                         : command_encode_query_causes)(&call.command, &query);
+        command_encode_query_causes(&call.command, &query);
         call_reset(&call); /* Frees the previous page, which held the cursor. */
         status = client_request(client, &call);
         if (status != KTH_OK) break;

@@ -327,7 +327,7 @@ static enum kth_status fetch(const struct cli *cli, struct call *call, struct sc
 {
     struct reader reader;
     call_init(call, KTH_COMMAND_BYTES_MAX);
-    command_encode_query_whole_schedule(&call->command, given.set.name);
+    command_encode_schedule_name(&call->command, QUERY_SCHEDULE, given.set.name);
     enum kth_status status = client_request(cli->client, call);
     if (status != KTH_OK) return status;
     reader_init(&reader, call->body);

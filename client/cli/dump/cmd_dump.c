@@ -60,7 +60,7 @@ static enum kth_status schedule_fetch(struct kth_client *client, struct slice na
                                       struct call *call)
 {
     client_query(client, call);
-    command_encode_query_whole_schedule(&call->command, name);
+    command_encode_schedule_name(&call->command, QUERY_SCHEDULE, name);
     return client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
 }
 

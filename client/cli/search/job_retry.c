@@ -38,8 +38,9 @@ int job_retry_one(struct cli *cli, const char *text, uint8_t flags, bool is_stri
     struct retry_report report = {};
     if (!value_id("ID", text, &id)) return CLI_USAGE;
     if (!client_begin_job(cli->client, &id, &call)) return cli_failed(cli, text, KTH_ERR_MISUSE);
-    command_encode_retry(&call.command, &(struct command_retry){.id = id, .flags = flags});
-    command_want_report(&call.command, is_strict ? RETRY_STRICT : 0);
+    if (is_strict) flags |= RETRY_STRICT;
+    command_encode_retry(&call.command,
+                         &(struct command_retry){.id = id, .flags = flags, .reports = true});
     enum kth_status status = client_request(cli->client, &call);
     if (status == KTH_OK && moved_report_decode(call.body, &moved, &report) != KTH_OK) {
         status = client_fail_format(cli->client, "a retry request");

@@ -18,13 +18,14 @@ enum kth_status queue_walk_pages(struct kth_client *client, uint8_t state,
                                  void *context)
 {
     uint8_t cursor[CURSOR_BYTES_MAX] = {0};
-    struct query_page query = {.limit = KTH_PAGE_MAX, .cursor = slice_of(cursor, 0)};
+    struct query_page query = {
+        .limit = KTH_PAGE_MAX, .cursor = slice_of(cursor, 0), .only_inspectable = true};
     enum kth_status status;
     do {
         struct call call;
         struct queue_page page = {.state = state};
         client_query(client, &call);
-        command_encode_inspectable_queues(&call.command, &query);
+        command_encode_query_page(&call.command, QUERY_QUEUES, &query);
         status = client_request(client, &call);
         reader_init(&page.rows, call.body);
         page.left = read_u16(&page.rows);

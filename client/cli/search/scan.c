@@ -68,7 +68,8 @@ static enum kth_status check_inspects_any(struct kth_client *client)
     struct call call;
     client_query(client, &call);
     call.accepts_hidden = false;
-    command_encode_inspectable_queues(&call.command, &(struct query_page){.limit = 1});
+    command_encode_query_page(&call.command, QUERY_QUEUES,
+                              &(struct query_page){.limit = 1, .only_inspectable = true});
     enum kth_status status = client_request(client, &call);
     call_release(&call);
     return status;
@@ -126,7 +127,6 @@ static void query_init(const struct scan *scan, struct slice queue, struct slice
     } else {
         command_encode_search(&call->command, QUERY_SEARCH, &query.search);
     }
-    if (query.search.matches_label) command_match_labels(&call->command);
 }
 
 static enum kth_status scan_page(struct scan *scan, struct slice queue, struct position *position)
@@ -230,14 +230,14 @@ enum kth_status scan_state(struct scan *scan, uint8_t state)
     return status;
 }
 
-/* Returns false if the query that @encode writes rules out the jobs that it seeks. */
-static bool may_have(const struct scan *scan,
-                     void (*encode)(struct buffer *to, const struct query_dependents *query))
+/* Returns false if a query rules out dependents, or stopped jobs with @seeks_stopped. */
+static bool may_have(const struct scan *scan, bool seeks_stopped)
 {
-    const struct query_dependents query = {.queue = scan->filter.by.queue};
+    const struct query_dependents query = {.queue = scan->filter.by.queue,
+                                           .seeks_stopped = seeks_stopped};
     struct call call;
     client_query(scan->client, &call);
-    encode(&call.command, &query);
+    command_encode_query_dependents(&call.command, &query);
     (void)client_request(scan->client, &call);
     bool may_exist = bulk_jobs_may_exist(&call);
     call_release(&call);
@@ -247,7 +247,7 @@ static bool may_have(const struct scan *scan,
 enum kth_status scan_unselected_dependents(struct scan *scan)
 {
     const unsigned states = scan->filter.states;
-    if ((states & STATE(SCHEDULED)) != 0 || !may_have(scan, command_encode_query_dependents)) {
+    if ((states & STATE(SCHEDULED)) != 0 || !may_have(scan, false)) {
         return KTH_OK;
     }
     scan->filter.states = STATE(SCHEDULED);
@@ -260,7 +260,7 @@ enum kth_status scan_sweep(struct scan *scan, enum bulk_sweep sweep)
 {
     const struct filter filter = scan->filter;
     if (sweep == SWEEP_NONE) return KTH_OK;
-    if (sweep == SWEEP_STOPPED && !may_have(scan, command_encode_stopped_query)) return KTH_OK;
+    if (sweep == SWEEP_STOPPED && !may_have(scan, true)) return KTH_OK;
     scan->sweep = sweep;
     scan->sweep_until_ms = filter.by.until_ms;
     scan->filter.states = STATE(CANCELLED);

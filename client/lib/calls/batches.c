@@ -101,7 +101,7 @@ static enum kth_status open_batch(struct kth_client *client, struct kth_new_batc
             .job = buffer_slice(&job),
         };
         call_init(&call, KTH_COMMAND_BYTES_MAX);
-        command_encode_batch_open_as_given(&call.command, &open);
+        command_encode_batch_open(&call.command, &open);
         if (job.failed) call.command.failed = true;
         status = request_open(client, &call, batch, opened_out);
         call_release(&call);

@@ -140,10 +140,10 @@ static void encode_list(struct buffer *to, const struct query_jobs *query, struc
                                         .cursor = query->cursor,
                                         .worker = query->worker,
                                         .tag = query->tag,
-                                        .group = group};
+                                        .group = group,
+                                        .matches_label = matches_label};
     if (group.size > 0 || matches_label) {
         command_encode_search(to, QUERY_SEARCH, &search);
-        if (matches_label) command_match_labels(to);
     } else {
         command_encode_query_jobs(to, query);
     }

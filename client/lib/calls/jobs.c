@@ -146,13 +146,13 @@ enum kth_status client_dead_run(struct kth_client *client, struct kth_dead_run *
         .limit = run->limit,
         .order_max = run->mark,
         .cursor = slice_of(run->cursor, run->cursor_size),
+        .reports = report_out != NULL,
     };
     client_dead_filter(&run->filter, &dead.filter);
     enum kth_status status = client_group_filter(client, group, &dead.filter.group);
     if (status != KTH_OK) return status;
     call_init(&call, KTH_COMMAND_BYTES_MAX);
     command_encode_dead(&call.command, &dead);
-    if (report_out != NULL) command_want_report(&call.command, 0);
     status = client_request(client, &call);
     if (status == KTH_OK && (dead_report_decode(call.body, &result, &report) != KTH_OK ||
                              result.cursor.size > sizeof run->cursor)) {

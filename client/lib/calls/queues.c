@@ -152,7 +152,7 @@ void kth_purge_init(struct kth_purge *purge)
 enum kth_status kth_queue_purge(struct kth_client *client, const char *queue,
                                 struct kth_purge *purge)
 {
-    struct command_queue_purge command;
+    struct command_queue_purge command = {};
     struct purge_result result;
     struct call call;
     enum kth_status status = client_begin_queue(client, queue, &command.queue);

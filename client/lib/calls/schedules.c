@@ -239,7 +239,7 @@ enum kth_status kth_schedule(struct kth_client *client, const char *name,
     if (status != KTH_OK) return status;
     if (list_out == NULL) return client_fail(client, KTH_ERR_MISUSE, "list_out is NULL");
     client_query(client, &call);
-    command_encode_query_whole_schedule(&call.command, slice);
+    command_encode_schedule_name(&call.command, QUERY_SCHEDULE, slice);
     return list_take(client, client_request(client, &call), &call, &one_schedule, list_out);
 }
 

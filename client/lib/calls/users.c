@@ -104,6 +104,7 @@ static enum kth_status read_rights(struct kth_client *client, const char *text,
                                    struct buffer *rights, struct command_user_set *set)
 {
     set->what |= USER_SET_RIGHTS;
+    set->version = USER_VERSION_OPERATE;
     while (strcmp(text, USER_RIGHTS_NONE) != 0) {
         struct error err;
         text += strspn(text, " ");
@@ -154,7 +155,6 @@ enum kth_status kth_user_set(struct kth_client *client, const char *name,
     enum kth_status status = read_change(client, name, change, &rights, &set);
     if (status == KTH_OK) {
         command_encode_user_set(&call.command, &set);
-        if (change->rights != NULL) command_allow_all_verbs(&call.command);
         status = client_request(client, &call);
     }
     if (status == KTH_OK && user_set_result_decode(call.body, &outcome) != KTH_OK) {

@@ -153,10 +153,11 @@ static void postpone_if_lost(void *context, const struct fsm_stored_job *job)
         .id = job->id,
         .mask = CHANGE_SCHEDULE,
         .schedule_at_ms = wall_ms + log_and_delay(r, &job->id),
+        .is_postponement = true,
     };
     if (command->size > 0) proposer_append(&r->proposer, buffer_slice(command), NULL);
     buffer_clear(command);
-    command_encode_postponement(command, &change);
+    command_encode_change(command, &change);
 }
 
 static void on_postponed(struct proposal *proposal, enum kth_status status, struct slice result)

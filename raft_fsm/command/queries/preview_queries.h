@@ -13,8 +13,6 @@ struct preview_totals {
     uint32_t set_schedules;  /* New or changed. */
     uint32_t schedule_bytes; /* The size of their expressions, zones and job templates. */
 };
-#define FIELDS_preview_totals(F) \
-    F(u32, new_queues), F(u32, new_schedules), F(u32, set_schedules), F(u32, schedule_bytes)
 
 /* QUERY_PREVIEW is a dry run of a QUEUE_SET, QUEUE_ATTRIBUTES, SCHEDULE_SET or SCHEDULE_DELETE. The
  * node validates and authorizes the command as usual, and checks all limits except disk space.
@@ -25,7 +23,7 @@ struct query_preview {
      * instead of for the command. */
     struct preview_totals totals;
 };
-#define FIELDS_query_preview(F) F(totals_prefix, totals), F(slice32, command)
+#define FIELDS_query_preview(F) F(slice32, command)
 
 static inline bool preview_has_totals(const struct preview_totals *totals)
 {
@@ -43,7 +41,6 @@ struct query_holder {
     struct slice queue; /* Empty for all of the client's queues. */
     struct slice task;  /* Empty for all tasks. Only version 2 has a task. */
 };
-#define FIELDS_query_holder(F) F(task_filter, task), F(slice16, key), F(slice16, queue)
-#define HOLDER_VERSION_TASK    2u
+#define FIELDS_query_holder(F) F(slice16, key), F(slice16, queue)
 
 #endif

@@ -27,7 +27,7 @@ struct query_search {
     struct slice tag;
     struct slice text;  /* A substring of the args, the metadata or the last error. */
     struct slice error; /* Filters by the job's last error, normalized as in view/error_kind.h. */
-    struct slice group; /* Filters by group key, unless empty. See GROUP_FILTER_TABLE. */
+    struct slice group; /* Filters by group key, unless empty. Version 4. */
     bool matches_label; /* Compare `worker` with a job's label, if it has one (job_label.h). */
     uint8_t version;    /* See TRACED_TABLE. */
     /* The remaining members are used only by QUERY_FIND. */
@@ -36,10 +36,10 @@ struct query_search {
     bool deep;        /* Also search what attempts have stored, and ignore the layout of JSON. */
     struct kth_id session; /* Filters by the session that holds the job, unless zero. */
 };
-#define FIELDS_query_search(F)                                                               \
-    F(group_filter, group), F(u32, limit), F(u8, state), F(u64, since_ms), F(u64, until_ms), \
-        F(slice16, queue), F(slice16, cursor), F(slice16, worker), F(slice16, tag),          \
-        F(slice16, text), F(slice16, error)
+#define FIELDS_query_search(F)                                                          \
+    F(u32, limit), F(u8, state), F(u64, since_ms), F(u64, until_ms), F(slice16, queue), \
+        F(slice16, cursor), F(slice16, worker), F(slice16, tag), F(slice16, text),      \
+        F(slice16, error)
 
 #define KTH_FIND_ARGS_MAX 200u /* A row includes at most this many bytes of args. */
 /* Search text is compared with job ids only if it has at least this many digits. */
@@ -54,12 +54,11 @@ struct query_search {
 struct query_find {
     struct query_search search;
 };
-#define FIELDS_query_find(F)                                                        \
-    F(group_filter, search.group), F(u32, search.limit), F(u8, search.state),       \
-        F(find_flags, search), F(u64, search.since_ms), F(u64, search.until_ms),    \
-        F(id, search.session), F(slice16, search.queue), F(slice16, search.cursor), \
-        F(slice16, search.worker), F(slice16, search.tag), F(slice16, search.text), \
-        F(slice16, search.error)
+#define FIELDS_query_find(F)                                                                   \
+    F(u32, search.limit), F(u8, search.state), F(find_flags, search), F(u64, search.since_ms), \
+        F(u64, search.until_ms), F(id, search.session), F(slice16, search.queue),              \
+        F(slice16, search.cursor), F(slice16, search.worker), F(slice16, search.tag),          \
+        F(slice16, search.text), F(slice16, search.error)
 
 /* One group of jobs in the result of QUERY_ERRORS. The result is a u16 count, the rows and a
  * slice16 cursor that is empty on the last page.

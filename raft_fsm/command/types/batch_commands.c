@@ -3,7 +3,6 @@
 #include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/fields.h"
 #include "raft_fsm/command/job.h"
-#include "raft_fsm/command/layout.h"
 #include "raft_fsm/command/queries/operate.h"
 
 static_assert(KTH_PAGE_MAX == 1000 && KTH_BATCH_NOTE_MAX == 255 && KTH_WAIT_MS_MAX == 600000,
@@ -63,34 +62,19 @@ enum kth_status validate_batch_open(const struct command_batch_open *open, const
     if (open->when > BATCH_WHEN_FAILED) {
         return reject("the value of 'when' is unknown; it must be ended, succeeded or failed", why);
     }
+    if (open->owner.size > 0 && !user_pattern_is_valid(open->owner)) {
+        return reject("the batch owner is not a valid queue pattern", why);
+    }
+    if (open->owner.size > 0 && open->job.size > 0) {
+        return reject("a batch with a callback job cannot have an explicit owner", why);
+    }
     return batch_job_check(open->job, &open->outer, why);
 }
 
-enum kth_status decode_batch_open_owned(struct slice body, struct command *out, const char **why)
+enum kth_status decode_batch_add(struct slice bytes, const struct command_version *version,
+                                 struct command *out, const char **why)
 {
-    struct reader reader;
-    struct command plain;
-    reader_init(&reader, body);
-    struct slice owner = read_slice16(&reader);
-    uint8_t patient = read_u8(&reader);
-    if (reader.failed || patient > 1) return malformed(why);
-    enum kth_status status =
-        decode_batch_open(read_slice(&reader, reader_left(&reader)), &plain, why);
-    if (status != KTH_OK) return status;
-    if (!user_pattern_is_valid(owner)) {
-        return reject("the batch owner is not a valid queue pattern", why);
-    }
-    if (plain.batch_open.job.size > 0) {
-        return reject("a batch with a callback job cannot have an explicit owner", why);
-    }
-    out->batch_open = plain.batch_open;
-    out->batch_open.owner = owner;
-    out->batch_open.patient = patient == 1;
-    return KTH_OK;
-}
-
-enum kth_status decode_batch_add(struct slice bytes, struct command *out, const char **why)
-{
+    (void)version;
     struct reader body;
     reader_init(&body, bytes);
     struct command_batch_add add;
@@ -146,37 +130,11 @@ enum kth_status validate_query_membership(const struct query_membership *query, 
 void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *member_lease,
                               const struct job_spec *specs, uint16_t count)
 {
-    size_t at = command_begin(to, COMMAND_BATCH_ADD);
+    size_t at = command_begin(to, COMMAND_BATCH_ADD, COMMAND_VERSION);
     put_field_id(to, &member_lease->member);
     buffer_put_u64(to, member_lease->token);
     command_encode_enqueue(to, specs, count);
     command_end(to, at);
-}
-
-void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open)
-{
-    size_t at = to->size;
-    command_encode_batch_open(to, open);
-    if (!to->failed) to->data[at + HEADER_VERSION] = BATCH_OPEN_VERSION;
-}
-
-void command_encode_batch_open_as_given(struct buffer *to, const struct command_batch_open *open)
-{
-    size_t at = to->size;
-    (open->patient ? command_encode_batch_open_patient : command_encode_batch_open)(to, open);
-    if (to->failed || !open->is_when_default) return;
-    to->data[at + HEADER_VERSION] =
-        open->patient ? BATCH_OPEN_VERSION_DEFAULT_PATIENT : BATCH_OPEN_VERSION_DEFAULT;
-}
-
-void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it)
-{
-    size_t at = command_begin(to, COMMAND_BATCH_OPEN);
-    buffer_put_slice16(to, it->owner);
-    buffer_put_u8(to, it->patient ? 1 : 0);
-    FIELDS_command_batch_open(PUT_FIELD);
-    command_end(to, at);
-    if (!to->failed) to->data[at + HEADER_VERSION] = BATCH_OPEN_VERSION_OWNED;
 }
 
 /* --- results --- */

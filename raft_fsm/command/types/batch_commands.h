@@ -36,11 +36,6 @@ enum batch_when {
 #undef X
 };
 
-#define BATCH_OPEN_VERSION                 2u
-#define BATCH_OPEN_VERSION_OWNED           3u
-#define BATCH_OPEN_VERSION_DEFAULT         4u
-#define BATCH_OPEN_VERSION_DEFAULT_PATIENT 5u
-
 /* COMMAND_BATCH_OPEN opens a batch. Repeating the command has no effect, whatever the state of the
  * batch. */
 struct command_batch_open {
@@ -53,18 +48,15 @@ struct command_batch_open {
     /* The callback job as a job template, or empty if there is none. The callback job of a nested
      * batch is a member of the outer batch, so the outer batch waits for it. */
     struct slice job;
-    /* If true, the batch does not fail while a failed member can still be retried. Implied by
-     * version 2 of the command, which requires feature level 3. */
+    /* If true, the batch does not fail while a failed member can still be retried. Requires
+     * feature level 3. */
     bool patient;
     /* The caller has not chosen `when`. A new batch gets BATCH_WHEN_SUCCEEDED, and a repeat also
-     * matches BATCH_WHEN_ENDED. Implied by versions 4 and 5, which require feature level 10. */
+     * matches BATCH_WHEN_ENDED. Requires feature level 10, and excludes an owner. */
     bool is_when_default;
     /* A queue pattern, such as "mail.*", that the cluster sets on a batch without a callback job.
      * Only users who may enqueue to the matching queues can use the batch. If the owner is empty,
-     * any user who knows the batch id can use the batch.
-     *
-     * Only version 3 of the command encodes the owner, as a slice16 followed by the u8 `patient`,
-     * before the other fields. Version 3 requires feature level 3. */
+     * any user who knows the batch id can use the batch. An owner requires feature level 3. */
     struct slice owner;
 };
 #define FIELDS_command_batch_open(F)                                                               \
@@ -155,13 +147,6 @@ enum kth_status batch_job_check(struct slice job, const struct kth_id *outer, co
 
 void command_encode_batch_add(struct buffer *to, const struct batch_member_lease *member_lease,
                               const struct job_spec *specs, uint16_t count);
-/* Encodes a version 2 BATCH_OPEN. Such a batch always waits for retries, regardless of
- * open->patient. */
-void command_encode_batch_open_patient(struct buffer *to, const struct command_batch_open *open);
-/* Encodes the version of BATCH_OPEN that open->patient and open->is_when_default call for. */
-void command_encode_batch_open_as_given(struct buffer *to, const struct command_batch_open *open);
-/* Encodes a version 3 BATCH_OPEN, which includes it->owner and it->patient. */
-void command_encode_batch_open_owned(struct buffer *to, const struct command_batch_open *it);
 /* Encodes COMMAND_BATCH_CLOSE or COMMAND_BATCH_DELETE. */
 void command_encode_batch_id(struct buffer *to, uint16_t type, const struct kth_id *id);
 

@@ -1,16 +1,17 @@
 #include "raft_fsm/command/decode.h"
+#include "raft_fsm/command/job_rules.h"
 
 static_assert(KTH_PAGE_MAX == 1000 && KTH_DEAD_MAX == 1000, "texts");
 static_assert(KTH_DEAD_TEXT_MAX == 255, "texts");
 
-/* Returns an error message if @filter is invalid, or NULL. Only lengths are checked, because a
- * malformed name simply matches no job. */
+/* Returns an error message if @filter is invalid, or NULL. For a name, only the length is checked,
+ * because a malformed name simply matches no job. */
 static const char *filter_error(const struct dead_filter *filter)
 {
     if (filter->error.size > KTH_DEAD_TEXT_MAX) return "error filter is longer than 255 bytes";
     if (filter->queue.size > KTH_QUEUE_NAME_MAX) return "queue filter is longer than 128 bytes";
     if (filter->worker.size > KTH_WORKER_NAME_MAX) return "worker filter is longer than 255 bytes";
-    return NULL;
+    return filter->group.size > 0 ? job_group_key_error(filter->group) : NULL;
 }
 
 enum kth_status validate_query_dead(const struct query_dead *query, const char **why)

@@ -15,7 +15,7 @@ struct dead_filter {
     struct slice queue;
     struct slice worker; /* The task name. */
     struct slice error;  /* A substring of the last error, at most KTH_DEAD_TEXT_MAX bytes. */
-    struct slice group;  /* The group key. See GROUP_FILTER_TABLE. */
+    struct slice group;  /* The group key. Version 4. */
 };
 #define DEAD_FILTER(F)                                                      \
     F(u64, filter.from_ms), F(u64, filter.to_ms), F(slice16, filter.queue), \
@@ -28,8 +28,7 @@ struct query_dead {
     struct slice cursor;
     uint8_t version; /* See TRACED_TABLE. */
 };
-#define FIELDS_query_dead(F) \
-    F(group_filter, filter.group), F(u32, limit), DEAD_FILTER(F), F(slice16, cursor)
+#define FIELDS_query_dead(F) F(u32, limit), DEAD_FILTER(F), F(slice16, cursor)
 
 /* COMMAND_DEAD retries or deletes the matching jobs. Repeat the command with the returned order_max
  * and cursor until that cursor is empty. */
@@ -42,8 +41,8 @@ struct command_dead {
     struct slice cursor; /* Empty in the first command. */
     bool reports;        /* Version 5. The result ends with a struct retry_report. */
 };
-#define FIELDS_command_dead(F)                                                         \
-    F(group_filter, filter.group), F(u8, action), F(u8, keep_attempts), F(u32, limit), \
-        F(u64, order_max), DEAD_FILTER(F), F(slice16, cursor)
+#define FIELDS_command_dead(F)                                                             \
+    F(u8, action), F(u8, keep_attempts), F(u32, limit), F(u64, order_max), DEAD_FILTER(F), \
+        F(slice16, cursor)
 
 #endif

@@ -11,7 +11,7 @@
 /* QUERY_EXPORT returns the record of one job; see job_export.h. */
 struct query_export {
     struct kth_id id;
-    bool with_occurrence; /* Set by the decoder for version 2. */
+    bool with_occurrence; /* Version 2. */
     uint8_t version;      /* Set by the decoder. See LINKS_TABLE. */
 };
 #define FIELDS_query_export(F) F(id, id)

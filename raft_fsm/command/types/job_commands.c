@@ -40,7 +40,10 @@ enum kth_status validate_rerun(const struct command_rerun *rerun, const char **w
 enum kth_status validate_retry(const struct command_retry *retry, const char **why)
 {
     if (kth_id_is_zero(&retry->id)) return reject(WHY_ID, why);
-    if (retry->flags > RETRY_FLAGS_ALL) return reject(WHY_RETRY_FLAGS, why);
+    if (retry->flags > (retry->reports ? RETRY_FLAGS_ALL : RETRY_KEEP_ATTEMPTS)) {
+        return reject("the flags of a retry command must be 0 or 1, or at most 7 in version 3",
+                      why);
+    }
     return KTH_OK;
 }
 

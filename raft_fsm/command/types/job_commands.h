@@ -7,7 +7,7 @@
 #include "raft_fsm/base/job_id.h"
 
 #define RETRY_KEEP_ATTEMPTS 1u /* Keep the attempt count of a finished job. */
-/* Only version 3 has these flags. */
+/* These flags require `reports`. */
 #define RETRY_STRICT      2u /* Override no failed dependency or batch. */
 #define RETRY_KEEP_EXPIRY 4u /* Override no expiry either. */
 #define RETRY_FLAGS_ALL   7u
@@ -16,7 +16,7 @@
 struct command_retry {
     struct kth_id id;
     uint8_t flags;
-    bool is_strict; /* Version 2. The retry overrides nothing. */
+    bool is_strict; /* Version 2. Overrides nothing. With `reports`, use RETRY_STRICT instead. */
     bool reports;   /* Version 3. The result ends with a struct retry_report. */
 };
 #define FIELDS_command_retry(F) F(id, id), F(u8, flags)
@@ -46,7 +46,8 @@ struct command_change {
      * group's holder, as if it had been claimed and snoozed. */
     bool is_postponement;
     /* Version 4, with which a redrive keeps the order of a group. The change is rejected if the
-     * group's first job is another job with the same source queue. A holder becomes claimable. */
+     * group's first job is another job with the same source queue. A holder becomes claimable.
+     * Requires `resets_attempts`. */
     bool is_strict;
 };
 #define FIELDS_command_change(F) \

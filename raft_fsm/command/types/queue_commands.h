@@ -61,7 +61,7 @@ struct command_queue_purge {
     uint64_t order_max;    /* 0 in the first command, then the value from the previous result. */
     bool may_be_executing; /* Versions 2 and 3. The worker of a purged job loses its lease. */
     /* Version 3, a step of a deletion. No job can move into the queue until the queue is deleted,
-     * or for QUEUE_CLOSED_MS if the deletion is abandoned. */
+     * or for QUEUE_CLOSED_MS if the deletion is abandoned. Requires `may_be_executing`. */
     bool closes_queue;
 };
 #define FIELDS_command_queue_purge(F) \

@@ -42,10 +42,9 @@ struct command_schedule_set {
      * exist. Otherwise the command gets KTH_ERR_CONFLICT, unless it would change nothing. */
     uint64_t revision;
 };
-#define FIELDS_command_schedule_set(F)                                                             \
-    F(revision_prefix, revision), F(u8, missed), F(u8, overlap), F(size16, name), F(size16, cron), \
-        F(size16, zone), F(size32, job), F(bytes, name), F(bytes, cron), F(bytes, zone),           \
-        F(bytes, job)
+#define FIELDS_command_schedule_set(F)                                                \
+    F(u8, missed), F(u8, overlap), F(size16, name), F(size16, cron), F(size16, zone), \
+        F(size32, job), F(bytes, name), F(bytes, cron), F(bytes, zone), F(bytes, job)
 
 /* Returns the placeholder id used in job templates, which has all bits set. */
 struct kth_id schedule_no_id(void);
@@ -58,7 +57,9 @@ struct kth_id schedule_job_id(struct slice name, uint64_t occurrence_ms);
  * Occurrences during a pause are skipped. */
 struct command_schedule_name {
     struct slice name;
-    bool is_whole; /* Set by the decoder for version 2 of QUERY_SCHEDULE. */
+    /* Version 2 of QUERY_SCHEDULE, which query_raise_version() selects. The result has all options of
+     * the job template. */
+    bool is_whole;
 };
 #define FIELDS_command_schedule_name(F) F(slice16, name)
 
@@ -111,10 +112,6 @@ void schedule_job_encode(struct buffer *to, const struct job_spec *job);
 
 /* Encodes COMMAND_SCHEDULE_DELETE, _PAUSE or _RESUME, or QUERY_SCHEDULE. */
 void command_encode_schedule_name(struct buffer *to, uint16_t type, struct slice name);
-
-/* Encodes version 2 of QUERY_SCHEDULE, whose result has all options of the job template, for an
- * export. */
-void command_encode_query_whole_schedule(struct buffer *to, struct slice name);
 
 /* --- results --- */
 

@@ -69,7 +69,8 @@ struct command_user_set {
     struct slice rights;                /* Empty without USER_SET_RIGHTS. */
     uint64_t expires_ms;                /* When the access token expires, or 0 for never. */
     uint8_t hash[KTH_TOKEN_HASH_BYTES]; /* Zero without USER_ADD_TOKEN. */
-    uint8_t version;                    /* Set by the decoder. See command_allow_all_verbs(). */
+    /* The command neither grants nor removes user_verbs_after() this version. 0 selects version 1. */
+    uint8_t version;
 };
 
 enum user_delete_what { USER_DELETE_USER = 0, USER_DELETE_TOKEN = 1 };

@@ -55,8 +55,9 @@ static void encode_causes(struct list *list, struct buffer *to)
 
 static void encode_unknown_tasks(struct list *list, struct buffer *to)
 {
-    const struct query_causes query = query_of(list);
-    command_encode_unknown_tasks(to, &query);
+    struct query_causes query = query_of(list);
+    query.unknown_tasks = true;
+    command_encode_query_causes(to, &query);
 }
 
 static bool put_row(struct list *list, struct reader *reader)

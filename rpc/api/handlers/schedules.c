@@ -70,7 +70,7 @@ static bool put_row(struct list *list, struct reader *reader)
 
 static void encode_one(struct slice key, struct buffer *to)
 {
-    command_encode_query_whole_schedule(to, key);
+    command_encode_schedule_name(to, QUERY_SCHEDULE, key);
 }
 
 static bool put_one(struct list *list, const struct call *call)

@@ -195,9 +195,7 @@ static void query_list(struct search *search)
             query.search.since_ms = mark_ms;
         }
     }
-    struct buffer *command = api_command(search->request);
-    command_encode_query_find(command, &query);
-    if (query.search.matches_label) command_match_labels(command);
+    command_encode_query_find(api_command(search->request), &query);
     send_query(search, on_found);
 }
 
@@ -230,13 +228,14 @@ static void on_queues(struct api_request *request)
 
 static void query_queues(struct search *search, struct slice cursor)
 {
-    const struct query_page page = {.limit = KTH_PAGE_MAX, .cursor = cursor};
+    const struct query_page page = {
+        .limit = KTH_PAGE_MAX, .cursor = cursor, .only_inspectable = true};
     const struct command_queue_name one = {.queue = search->filter.by.queue};
     struct buffer *command = api_command(search->request);
     if (one.queue.size > 0) {
         command_encode_queue_name(command, QUERY_QUEUE, &one);
     } else {
-        command_encode_inspectable_queues(command, &page);
+        command_encode_query_page(command, QUERY_QUEUES, &page);
     }
     send_query(search, on_queues);
 }

@@ -75,7 +75,7 @@ static void on_claimers(struct api_request *request)
 void sessions_list_queues(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
-    struct query_page page;
+    struct query_page page = {};
     api_page(request, &page.limit, &page.cursor, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
     command_encode_query_page(api_command(request), QUERY_CLAIMERS, &page);

@@ -116,15 +116,14 @@ void user_set(struct api_request *request)
         .right_count = count,
         .name = request->names[0],
         .rights = buffer_slice(&rights),
+        .version = USER_VERSION_OPERATE,
     };
     if (field_is_given(&fields, HASH)) {
         set.what |= USER_ADD_TOKEN;
         read_hash(&fields, HASH, set.hash);
     }
     if (!api_reject_if_invalid(request, &fields.fault)) {
-        struct buffer *command = api_command(request);
-        command_encode_user_set(command, &set);
-        command_allow_all_verbs(command);
+        command_encode_user_set(api_command(request), &set);
         api_call(request, on_set);
     }
     buffer_release(&rights);

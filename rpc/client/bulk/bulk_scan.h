@@ -48,7 +48,7 @@ const struct planned_dependency *bulk_scan_next_lookup(struct bulk_scan *scan);
 /* Leaves the plan's row @dependent to the next scan, because its dependency has yet to be retried. */
 void bulk_scan_defer(struct bulk_scan *scan, size_t dependent);
 
-/* Returns the flags for command_want_report() of a retry by filter. */
+/* Returns the flags of a retry by filter, which require `reports`. */
 uint8_t bulk_retry_flags(const struct planned_job *job);
 
 /* Records that a job was retried. */

@@ -13,14 +13,15 @@ bool redrive_is_late(const struct kth_job *job, uint64_t start_ms)
 
 bool redrive_encode(const struct kth_job *job, struct slice to, struct buffer *command)
 {
-    struct command_change change = {.id = job->id, .mask = CHANGE_QUEUE, .queue = to};
+    struct command_change change = {
+        .id = job->id, .mask = CHANGE_QUEUE, .queue = to, .resets_attempts = true};
     const struct slice options = slice_of(job->options.data, job->options.size);
     if (change.queue.size == 0 && !job_option_find(options, JOB_OPTION_MOVED_FROM, &change.queue)) {
         return false;
     }
-    bool is_ordered = job_options_are_ordered(options);
+    change.is_strict = job_options_are_ordered(options);
     /* The later jobs of an ordered group would overtake a job that waits for its backoff. */
-    if (is_ordered && job->state == KTH_JOB_RETRYABLE) change.mask |= CHANGE_SCHEDULE;
-    (is_ordered ? command_encode_strict_change : command_encode_change_reset)(command, &change);
+    if (change.is_strict && job->state == KTH_JOB_RETRYABLE) change.mask |= CHANGE_SCHEDULE;
+    command_encode_change(command, &change);
     return true;
 }

@@ -97,9 +97,11 @@ void sqs_delete(struct sqs_request *request)
 
 bool sqs_encode_visibility(const struct sqs_entry *entry, struct buffer *command)
 {
-    const struct command_extend extend = {
-        .id = entry->job, .token = entry->token, .lease_ms = entry->visibility_s * 1000};
-    command_encode_visibility(command, &extend);
+    const struct command_extend extend = {.id = entry->job,
+                                          .token = entry->token,
+                                          .lease_ms = entry->visibility_s * 1000,
+                                          .is_visibility = true};
+    command_encode_extend(command, &extend);
     return true;
 }
 

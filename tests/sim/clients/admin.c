@@ -107,14 +107,10 @@ static void queue_purge(struct actor *actor)
     struct command_queue_purge purge = {.queue = any_queue(actor)};
     purge.state = (uint8_t)prng_between(prng, KTH_JOB_SCHEDULED, KTH_JOB_DISCARDED);
     purge.limit = (uint32_t)prng_between(prng, 1, 20);
-    if (feature_at(fsm_level(actor->sim->witness.whole), FEATURE_CLOSED_QUEUES) &&
-        purge.limit > 15) {
-        command_encode_closing_purge(actor_command(actor), &purge);
-    } else if (has_attributes(actor)) {
-        command_encode_queue_purge_executing(actor_command(actor), &purge);
-    } else {
-        command_encode_queue_purge(actor_command(actor), &purge);
-    }
+    purge.closes_queue =
+        feature_at(fsm_level(actor->sim->witness.whole), FEATURE_CLOSED_QUEUES) && purge.limit > 15;
+    purge.may_be_executing = has_attributes(actor);
+    command_encode_queue_purge(actor_command(actor), &purge);
     actor_ask(actor, COMMAND_QUEUE_PURGE, 0);
 }
 
@@ -148,11 +144,8 @@ static void change(struct actor *actor, const struct book_job *job)
     if (prng_percent(prng, 50)) {
         change.schedule_at_ms = fsm_wall_ms(actor->sim->witness.whole) + prng_below(prng, 4000);
     }
-    if (has_attributes(actor) && prng_percent(prng, 30)) {
-        command_encode_change_reset(actor_command(actor), &change);
-    } else {
-        command_encode_change(actor_command(actor), &change);
-    }
+    change.resets_attempts = has_attributes(actor) && prng_percent(prng, 30);
+    command_encode_change(actor_command(actor), &change);
     actor_ask(actor, COMMAND_CHANGE, 0);
 }
 
@@ -189,12 +182,11 @@ static const struct book_job *latest_cause(struct sim *sim)
 
 static void retry(struct actor *actor, const struct book_job *job)
 {
-    const struct command_retry retry = {.id = job->id,
-                                        .flags = (uint8_t)prng_below(&actor->prng, 2)};
     bool has_strict = feature_at(fsm_level(actor->sim->witness.whole), FEATURE_RETRY_WAITS);
-    struct buffer *command = actor_command(actor);
-    command_encode_retry(command, &retry);
-    command_set_strict(command, has_strict && job->number % 2 == 0);
+    const struct command_retry retry = {.id = job->id,
+                                        .flags = (uint8_t)prng_below(&actor->prng, 2),
+                                        .is_strict = has_strict && job->number % 2 == 0};
+    command_encode_retry(actor_command(actor), &retry);
     actor_ask(actor, COMMAND_RETRY, 0);
 }
 

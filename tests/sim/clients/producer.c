@@ -109,7 +109,7 @@ static void batch_open(struct actor *actor)
     open.is_when_default =
         open.when == BATCH_WHEN_SUCCEEDED &&
         feature_at(fsm_level(actor->sim->witness.whole), FEATURE_SUCCESS_CALLBACKS);
-    command_encode_batch_open_as_given(actor_command(actor), &open);
+    command_encode_batch_open(actor_command(actor), &open);
     actor_ask(actor, COMMAND_BATCH_OPEN, 0);
     buffer_release(&bytes);
 }

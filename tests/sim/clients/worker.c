@@ -159,7 +159,7 @@ static void put_off(struct actor *actor, const struct worker_job *job, bool back
         if (dice <= THROTTLE_QUEUE) snooze.throttle = (uint8_t)dice;
         if (dice % 2 == 0) snooze.reason = slice_text("HTTP 429");
     }
-    command_encode_whole_snooze(actor_command(actor), &snooze);
+    command_encode_snooze(actor_command(actor), &snooze);
     actor_ask(actor, COMMAND_SNOOZE, 0);
 }
 

@@ -68,7 +68,7 @@ static inline void links_open(struct fixture *fx, uint64_t n, uint64_t outer, bo
     callback.options = buffer_slice(&options);
     schedule_job_encode(&job, &callback);
     open.job = buffer_slice(&job);
-    command_encode_batch_open_as_given(fx_next(fx), &open);
+    command_encode_batch_open(fx_next(fx), &open);
     assert_int_equal(fx_apply(fx), KTH_OK);
     buffer_release(&job);
     buffer_release(&options);

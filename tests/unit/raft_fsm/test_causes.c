@@ -153,7 +153,8 @@ TEST(a_delay_is_told_apart_from_an_unknown_task)
 
 static struct cause_row unknown_task(const struct fsm_visibility *visible)
 {
-    command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
+    command_encode_query_causes(fx_query(fx),
+                                &(struct query_causes){.limit = 1, .unknown_tasks = true});
     return answer(visible);
 }
 
@@ -214,8 +215,8 @@ static void snooze_next(uint64_t n, uint64_t delay_ms, enum throttle throttle)
                                           .token = fx_claim_one(fx, WORKER, n),
                                           .delay_ms = delay_ms,
                                           .throttle = (uint8_t)throttle,
-                                          .reason = slice_text("HTTP\n429\xff")};
-    command_encode_whole_snooze(fx_next(fx), &snooze);
+                                          .reason = slice_text("HTTP 429")};
+    command_encode_snooze(fx_next(fx), &snooze);
     assert_int_equal(fx_apply(fx), KTH_OK);
 }
 
@@ -234,7 +235,7 @@ TEST(a_throttle_names_its_scope_and_only_readers_see_its_reason)
     ENQUEUE(3, 4, .group = {.key = slice_text("b")});
     snooze_next(1, 20000, THROTTLE_GROUP);
     assert_int_equal(why(1).cause, CAUSE_SNOOZED);
-    assert_true(slice_equal(why(1).name, slice_text("HTTP 429?")));
+    assert_true(slice_equal(why(1).name, slice_text("HTTP 429")));
     assert_int_equal(answer(&(struct fsm_visibility){.sees = only_operates}).name.size, 0);
     assert_int_equal(why(2).cause, CAUSE_THROTTLED);
     assert_int_equal(why(2).count, 1);

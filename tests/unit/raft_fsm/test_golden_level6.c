@@ -165,9 +165,12 @@ static void prefetch_and_receive(struct fixture *fx)
 
 static void close_queue(struct fixture *fx)
 {
-    const struct command_queue_purge purge = {
-        .queue = slice_text("default"), .state = KTH_JOB_SCHEDULED, .limit = 1};
-    command_encode_closing_purge(fx_next(fx), &purge);
+    const struct command_queue_purge purge = {.queue = slice_text("default"),
+                                              .state = KTH_JOB_SCHEDULED,
+                                              .limit = 1,
+                                              .may_be_executing = true,
+                                              .closes_queue = true};
+    command_encode_queue_purge(fx_next(fx), &purge);
     apply(fx);
 }
 

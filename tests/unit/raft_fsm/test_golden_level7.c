@@ -18,22 +18,18 @@ static void set_up(struct fixture *fx)
     const struct command_user_set user = {.what = USER_SET_RIGHTS,
                                           .right_count = 1,
                                           .name = slice_text("oncall"),
-                                          .rights = slice_of(rights, sizeof(rights))};
+                                          .rights = slice_of(rights, sizeof(rights)),
+                                          .version = USER_VERSION_OPERATE};
     const struct command_queue_set queue = {
         .queue = slice_text("default"),
         .mask = KTH_QUEUE_DISCARDED | KTH_QUEUE_MAX_ATTEMPTS,
         .settings = {.discarded_ms = 30 * DAY_MS, .max_attempts = 1}};
-    struct buffer command;
     command_encode_level(fx_next(fx), &(struct command_level){7});
     assert_int_equal(fx_apply(fx), KTH_OK);
     command_encode_queue_set(fx_next(fx), &queue);
     assert_int_equal(fx_apply(fx), KTH_OK);
-    buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    command_encode_user_set(&command, &user);
-    command_allow_all_verbs(&command);
-    buffer_put(fx_next(fx), command.data, command.size);
+    command_encode_user_set(fx_next(fx), &user);
     assert_int_equal(fx_apply(fx), KTH_OK);
-    buffer_release(&command);
     (void)fx_open(fx, WORKER);
 }
 

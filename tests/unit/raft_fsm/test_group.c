@@ -146,7 +146,8 @@ TEST(released_clients_never_see_a_group)
     }
     command_encode_schedule_name(fx_query(fx), QUERY_SCHEDULE, set.name);
     assert_false(shows_group(fx));
-    command_encode_query_whole_schedule(fx_query(fx), set.name);
+    command_encode_schedule_name(fx_query(fx), QUERY_SCHEDULE, set.name);
+    query_raise_version(&fx->query, 0);
     assert_true(shows_group(fx));
     struct claimed claimed;
     assert_int_equal(fx_claim(fx, WORKER, 1, 1, &claimed), KTH_OK);

@@ -117,12 +117,8 @@ static void run(uint64_t n)
 /* Retries job @n of the new cluster, and returns its state. */
 static uint8_t retry(uint64_t n, bool is_strict)
 {
-    struct buffer bytes;
-    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
-    command_encode_retry(&bytes, &(struct command_retry){.id = fx_id(n)});
-    command_set_strict(&bytes, is_strict);
-    buffer_put(fx_next(new), bytes.data, bytes.size);
-    buffer_release(&bytes);
+    command_encode_retry(fx_next(new),
+                         &(struct command_retry){.id = fx_id(n), .is_strict = is_strict});
     assert_int_equal(fx_apply(new), KTH_OK);
     return fx_state(new, n);
 }

@@ -155,7 +155,8 @@ static void expect_cause(enum cause cause)
 {
     command_encode_query_cause(fx_query(fx), &(struct query_cause){.id = fx_id(2)});
     assert_int_equal(read_cause(false).cause, cause);
-    command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
+    command_encode_query_causes(fx_query(fx),
+                                &(struct query_causes){.limit = 1, .unknown_tasks = true});
     const struct cause_row row = read_cause(true);
     assert_int_equal(row.cause, cause == CAUSE_UNKNOWN_TASK ? cause : CAUSE_NONE);
     assert_true(slice_equal(row.name, cause == CAUSE_UNKNOWN_TASK ? task_name(2) : slice_text("")));
@@ -196,7 +197,8 @@ TEST(a_requeued_job_says_whether_another_worker_has_its_task)
         expect_cause(CAUSE_UNKNOWN_TASK);
         command_encode_query_cause(fx_query(fx), &(struct query_cause){.id = fx_id(2)});
         assert_int_equal(read_cause(false).count, last);
-        command_encode_unknown_tasks(fx_query(fx), &(struct query_causes){.limit = 1});
+        command_encode_query_causes(fx_query(fx),
+                                    &(struct query_causes){.limit = 1, .unknown_tasks = true});
         assert_int_equal(read_cause(true).count, last);
     }
     fx_check(fx);

@@ -820,3 +820,17 @@ TEST(wrong_use_is_told_and_sends_nothing)
 }
 
 EACH_TEST_WITH(NULL, teardown)
+
+TEST(a_snooze_cuts_its_reason_and_makes_it_printable)
+{
+    char reason[300];
+    struct buffer bytes;
+    struct command command;
+    (void)snprintf(reason, sizeof reason, "%-299s", "HTTP\n429\xff");
+    buffer_init(&bytes, KTH_COMMAND_BYTES_MAX);
+    client_encode_snooze(&bytes, &(struct kth_held){.id = {{1}}}, 7, KTH_THROTTLE_NONE, reason);
+    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
+    assert_int_equal(command.snooze.reason.size, KTH_NOTE_MAX);
+    assert_memory_equal(command.snooze.reason.data, "HTTP 429? ", 10);
+    buffer_release(&bytes);
+}

@@ -205,6 +205,13 @@ TEST(a_batch_under_a_stand_in_needs_the_permission_for_its_queue)
     assert_int_equal(send_as(OWNER), KTH_OK);
 }
 
+TEST(a_batch_with_the_default_callback_condition_can_get_an_owner)
+{
+    const struct command_batch_open open = {.id = world_batch('1'), .is_when_default = true};
+    command_encode_batch_open(new_request(), &open);
+    assert_int_equal(send_as(PRODUCER), KTH_OK);
+}
+
 TEST(waiting_for_a_job_under_a_stand_in_needs_a_permission_for_its_queue)
 {
     uint8_t after[1 + KTH_ID_BYTES] = {JOB_AFTER_CANCEL};

@@ -147,8 +147,8 @@ void world_user(const char *name, const char *rights, uint8_t token)
         memset(set.hash, token, sizeof(set.hash));
     }
     buffer_init(&command, 1u << 16);
+    if (user_rights_version(set.rights) > COMMAND_VERSION) set.version = USER_VERSION_OPERATE;
     command_encode_user_set(&command, &set);
-    if (user_rights_version(set.rights) > COMMAND_VERSION) command_allow_all_verbs(&command);
     apply_well(&command);
     buffer_release(&list);
 }

@@ -99,7 +99,7 @@ void example_snooze_2(struct buffer *to)
 {
     struct command_snooze snooze = {.id = example_id(0x61), .token = 12, .delay_ms = 30000};
     snooze.resets_attempts = true;
-    command_encode_whole_snooze(to, &snooze);
+    command_encode_snooze(to, &snooze);
 }
 
 void example_snooze_3(struct buffer *to)
@@ -107,7 +107,7 @@ void example_snooze_3(struct buffer *to)
     struct command_snooze snooze = {.id = example_id(0x61), .token = 12, .delay_ms = 30000};
     snooze.throttle = THROTTLE_QUEUE;
     snooze.reason = slice_text("HTTP 429");
-    command_encode_whole_snooze(to, &snooze);
+    command_encode_snooze(to, &snooze);
 }
 
 void example_snooze(struct buffer *to)

@@ -81,8 +81,9 @@ void example_complete_2(struct buffer *to)
 
 void example_extend_2(struct buffer *to)
 {
-    const struct command_extend extend = {.id = example_items()->id, .token = 7, .lease_ms = 5000};
-    command_encode_visibility(to, &extend);
+    const struct command_extend extend = {
+        .id = example_items()->id, .token = 7, .lease_ms = 5000, .is_visibility = true};
+    command_encode_extend(to, &extend);
 }
 
 void example_queue_attributes_2(struct buffer *to)
@@ -97,60 +98,69 @@ void example_queue_attributes_2(struct buffer *to)
 
 void example_retry_2(struct buffer *to)
 {
-    example_retry(to);
-    command_set_strict(to, true);
+    const struct command_retry retry = {
+        .id = example_id(0xA0), .flags = RETRY_KEEP_ATTEMPTS, .is_strict = true};
+    command_encode_retry(to, &retry);
 }
 
 void example_retry_3(struct buffer *to)
 {
-    example_retry(to);
-    command_want_report(to, RETRY_STRICT | RETRY_KEEP_EXPIRY);
-}
-
-void example_dead_5(struct buffer *to)
-{
-    example_dead(to);
-    command_want_report(to, 0);
+    const struct command_retry retry = {
+        .id = example_id(0xA0), .flags = RETRY_FLAGS_ALL, .reports = true};
+    command_encode_retry(to, &retry);
 }
 
 void example_query_dependents_2(struct buffer *to)
 {
-    command_encode_stopped_query(to, &(struct query_dependents){.queue = slice_text("mail")});
+    const struct query_dependents query = {.queue = slice_text("mail"), .seeks_stopped = true};
+    command_encode_query_dependents(to, &query);
 }
 
 void example_queue_purge_2(struct buffer *to)
 {
-    const struct command_queue_purge purge = {
-        .queue = slice_text("mail"), .state = KTH_JOB_EXECUTING, .limit = 100};
-    command_encode_queue_purge_executing(to, &purge);
+    const struct command_queue_purge purge = {.queue = slice_text("mail"),
+                                              .state = KTH_JOB_EXECUTING,
+                                              .limit = 100,
+                                              .may_be_executing = true};
+    command_encode_queue_purge(to, &purge);
 }
 
 void example_change_2(struct buffer *to)
 {
-    const struct command_change change = {
-        .id = example_id(0xA1), .mask = CHANGE_QUEUE, .queue = slice_text("mail")};
-    command_encode_change_reset(to, &change);
+    const struct command_change change = {.id = example_id(0xA1),
+                                          .mask = CHANGE_QUEUE,
+                                          .queue = slice_text("mail"),
+                                          .resets_attempts = true};
+    command_encode_change(to, &change);
 }
 
 void example_change_3(struct buffer *to)
 {
-    const struct command_change change = {
-        .id = example_id(0xA1), .mask = CHANGE_SCHEDULE, .schedule_at_ms = 1800000000000};
-    command_encode_postponement(to, &change);
+    const struct command_change change = {.id = example_id(0xA1),
+                                          .mask = CHANGE_SCHEDULE,
+                                          .schedule_at_ms = 1800000000000,
+                                          .is_postponement = true};
+    command_encode_change(to, &change);
 }
 
 void example_change_4(struct buffer *to)
 {
-    const struct command_change change = {
-        .id = example_id(0xA1), .mask = CHANGE_QUEUE, .queue = slice_text("mail")};
-    command_encode_strict_change(to, &change);
+    const struct command_change change = {.id = example_id(0xA1),
+                                          .mask = CHANGE_QUEUE,
+                                          .queue = slice_text("mail"),
+                                          .resets_attempts = true,
+                                          .is_strict = true};
+    command_encode_change(to, &change);
 }
 
 void example_queue_purge_3(struct buffer *to)
 {
-    const struct command_queue_purge purge = {
-        .queue = slice_text("mail"), .state = KTH_JOB_EXECUTING, .limit = 100};
-    command_encode_closing_purge(to, &purge);
+    const struct command_queue_purge purge = {.queue = slice_text("mail"),
+                                              .state = KTH_JOB_EXECUTING,
+                                              .limit = 100,
+                                              .may_be_executing = true,
+                                              .closes_queue = true};
+    command_encode_queue_purge(to, &purge);
 }
 
 void example_actions(struct buffer *to)

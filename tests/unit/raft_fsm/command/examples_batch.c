@@ -42,7 +42,8 @@ void example_batch_open_2(struct buffer *to)
     struct command_batch_open open = {
         .id = example_id(0x10), .outer = example_id(0x20), .when = BATCH_WHEN_SUCCEEDED};
     open.job = example_job_bytes(&open.outer);
-    command_encode_batch_open_patient(to, &open);
+    open.patient = true;
+    command_encode_batch_open(to, &open);
 }
 
 void example_batch_open_3(struct buffer *to)
@@ -54,7 +55,7 @@ void example_batch_open_3(struct buffer *to)
         .owner = slice_text("mail.*"),
         .patient = true,
     };
-    command_encode_batch_open_owned(to, &open);
+    command_encode_batch_open(to, &open);
 }
 
 void example_batch_close(struct buffer *to)
@@ -130,7 +131,7 @@ static void put_default_open(struct buffer *to, bool patient)
                                             .job = example_job_bytes(&outer),
                                             .patient = patient,
                                             .is_when_default = true};
-    command_encode_batch_open_as_given(to, &open);
+    command_encode_batch_open(to, &open);
 }
 
 void example_batch_open_4(struct buffer *to)

@@ -50,12 +50,9 @@ void example_query_find_4(struct buffer *to)
 
 void example_query_find_5(struct buffer *to)
 {
-    struct buffer search;
-    buffer_init(&search, KTH_COMMAND_BYTES_MAX);
-    example_query_find_4(&search);
-    command_match_labels(&search);
-    buffer_put(to, search.data, search.size);
-    buffer_release(&search);
+    struct query_find find = {.search = filtered_search()};
+    find.search.matches_label = true;
+    command_encode_query_find(to, &find);
 }
 
 void example_dead_4(struct buffer *to)
@@ -110,8 +107,9 @@ void example_query_causes(struct buffer *to)
 
 void example_query_causes_2(struct buffer *to)
 {
-    const struct query_causes query = {.limit = 50, .queue = slice_text("mail")};
-    command_encode_unknown_tasks(to, &query);
+    const struct query_causes query = {
+        .limit = 50, .queue = slice_text("mail"), .unknown_tasks = true};
+    command_encode_query_causes(to, &query);
 }
 
 void example_result_cause(struct buffer *to)

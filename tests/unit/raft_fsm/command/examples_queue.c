@@ -142,7 +142,7 @@ void example_change(struct buffer *to)
     command_encode_change(to, &change);
 }
 
-void example_dead(struct buffer *to)
+static void put_dead(struct buffer *to, bool reports)
 {
     struct command_dead dead = {
         .action = DEAD_RETRY,
@@ -152,8 +152,19 @@ void example_dead(struct buffer *to)
         .filter = {1700000000000, 1700000001000, slice_text("mail"), slice_text("send"),
                    slice_text("refused"), slice_of(NULL, 0)},
         .cursor = slice_text("where"),
+        .reports = reports,
     };
     command_encode_dead(to, &dead);
+}
+
+void example_dead(struct buffer *to)
+{
+    put_dead(to, false);
+}
+
+void example_dead_5(struct buffer *to)
+{
+    put_dead(to, true);
 }
 
 void example_query_dead(struct buffer *to)

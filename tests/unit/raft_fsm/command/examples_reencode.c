@@ -1,7 +1,7 @@
 /* examples_reencode.c - Encodes decoded examples again, for round-trip tests. */
 #include <stdlib.h>
 
-#include "raft_fsm/command/layout.h"
+#include "raft_fsm/command/decode.h"
 #include "tests/unit/raft_fsm/command/examples.h"
 
 static void again_enqueue(struct buffer *to, const struct command *command)
@@ -25,7 +25,7 @@ static void again_complete(struct buffer *to, const struct command *command)
     while (complete_next(&items, &list[count], &status, NULL)) {
         count++;
     }
-    command_encode_complete(to, list, count);
+    (items.is_late ? command_encode_complete_late : command_encode_complete)(to, list, count);
 }
 
 /* again_BODY() for each body. */
@@ -34,7 +34,6 @@ static void again_complete(struct buffer *to, const struct command *command)
     {                                                                          \
         command_encode_##body(to, &command->body);                             \
     }
-FIELD_BODY_TABLE(X)
 X(command_claim, claim, -)
 X(command_session_open, session_open, -)
 X(command_user_set, user_set, -)
@@ -43,20 +42,10 @@ X(command_user_set, user_set, -)
 #define X(of, body, several)                                                   \
     static void again_##body(struct buffer *to, const struct command *command) \
     {                                                                          \
-        command_encode_##body(to, command->type, &command->body);              \
+        encode_##body(to, command->type, &command->body);                      \
     }
-SHARED_BODY_TABLE(X)
+LISTED_BODY_TABLE(X)
 #undef X
-
-static void again_batch_id(struct buffer *to, const struct command *command)
-{
-    command_encode_batch_id(to, command->type, &command->batch_id.id);
-}
-
-static void again_schedule_name(struct buffer *to, const struct command *command)
-{
-    command_encode_schedule_name(to, command->type, command->schedule_name.name);
-}
 
 static void again_batch_add(struct buffer *to, const struct command *command)
 {
@@ -83,18 +72,6 @@ static void again_plain(struct buffer *to, const struct command *command)
 
 void encode_decoded(struct buffer *to, const struct command *command)
 {
-    if (command->type == COMMAND_BATCH_OPEN && command->batch_open.owner.size > 0) {
-        command_encode_batch_open_owned(to, &command->batch_open);
-        return;
-    }
-    if (command->type == COMMAND_SNOOZE) {
-        command_encode_whole_snooze(to, &command->snooze);
-        return;
-    }
-    if (command->type == COMMAND_BATCH_OPEN && command->batch_open.is_when_default) {
-        command_encode_batch_open_as_given(to, &command->batch_open);
-        return;
-    }
     switch (command->type) {
 #define X(known, number, name, body, ...) \
     case known: again_##body(to, command); break;
@@ -102,6 +79,4 @@ void encode_decoded(struct buffer *to, const struct command *command)
 #undef X
     default: abort();
     }
-    if (command->type == COMMAND_DEAD && command->dead.reports) command_want_report(to, 0);
-    to->data[HEADER_VERSION] = command->bytes.data[HEADER_VERSION];
 }

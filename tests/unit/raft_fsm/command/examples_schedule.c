@@ -108,7 +108,9 @@ void example_query_schedule(struct buffer *to)
 
 void example_query_schedule_2(struct buffer *to)
 {
-    command_encode_query_whole_schedule(to, slice_text("nightly"));
+    size_t at = to->size;
+    example_query_schedule(to);
+    query_raise_version(to, at);
 }
 
 void example_result_schedule_set(struct buffer *to)

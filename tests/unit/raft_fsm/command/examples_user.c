@@ -70,9 +70,9 @@ void example_user_set_2(struct buffer *to)
         .right_count = 1,
         .name = slice_text("prometheus"),
         .rights = slice_of(monitor_rights, sizeof(monitor_rights)),
+        .version = USER_VERSION_MONITOR,
     };
     command_encode_user_set(to, &set);
-    to->data[HEADER_VERSION] = USER_VERSION_MONITOR;
 }
 
 void example_query_users_2(struct buffer *to)
@@ -97,8 +97,9 @@ void example_result_users_2(struct buffer *to)
 
 void example_query_queues_2(struct buffer *to)
 {
-    const struct query_page page = {.limit = 50, .cursor = slice_text("mail")};
-    command_encode_inspectable_queues(to, &page);
+    const struct query_page page = {
+        .limit = 50, .cursor = slice_text("mail"), .only_inspectable = true};
+    command_encode_query_page(to, QUERY_QUEUES, &page);
 }
 
 /* ---- The operate permission ---- */
@@ -111,13 +112,13 @@ void example_user_set_3(struct buffer *to)
         .right_count = 1,
         .name = slice_text("oncall"),
         .rights = slice_of(operate_rights, sizeof(operate_rights)),
+        .version = USER_VERSION_OPERATE,
     };
     command_encode_user_set(to, &set);
-    command_allow_all_verbs(to);
 }
 
 void example_query_users_3(struct buffer *to)
 {
     example_query_users(to);
-    command_allow_all_verbs(to);
+    to->data[HEADER_VERSION] = USER_VERSION_OPERATE;
 }

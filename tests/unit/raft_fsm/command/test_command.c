@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "examples.h"
+#include "raft_fsm/command/decode.h"
 #include "tests/support/prng.h"
 #include "tests/support/test.h"
 
@@ -41,6 +42,9 @@ TEST(each_command_comes_back_as_it_was)
         assert_true(command_is_write(command.type) != command_is_query(command.type));
         buffer_clear(&again);
         encode_decoded(&again, &command);
+        /* The encoder never selects a version that adds no field. */
+        const struct command_version *version = command_version_find(command.type, bytes.data[6]);
+        if (version->fields[0].place == ADDED_NOWHERE) again.data[6] = version->number;
         assert_true(slice_equal(buffer_slice(&bytes), buffer_slice(&again)));
     }
     buffer_release(&bytes);
@@ -209,7 +213,7 @@ TEST(a_later_version_and_a_damaged_header_are_told_apart)
     buffer_init(&bytes, BUFFER_MAX);
     for (unsigned i = 0; i < command_example_count; i++) {
         encode(&command_examples[i], &bytes);
-        bytes.data[6] = COMMAND_VERSION_LABEL_FILTER + 1;
+        bytes.data[6] = UINT8_MAX;
         assert_int_equal(decode_copy(buffer_slice(&bytes), NULL), KTH_ERR_VERSION);
         bytes.data[6] = 0;
         assert_int_equal(decode_copy(buffer_slice(&bytes), NULL), KTH_ERR_FORMAT);

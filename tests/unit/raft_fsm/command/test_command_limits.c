@@ -314,25 +314,21 @@ TEST(a_list_has_1_to_1000_actions_and_no_other_command)
     assert_int_equal(decode_list(example_tick, 1, 0), KTH_ERR_INVALID);
 }
 
-TEST(a_snooze_cuts_its_reason)
+TEST(limits_of_a_throttle_and_its_reason)
 {
-    struct command command;
-    struct command_snooze snooze = {example_id(1), .delay_ms = 7, .resets_attempts = true,
-                                    .throttle = THROTTLE_QUEUE + 1,
-                                    .reason = slice_of(filler, 300)};
-    command_encode_whole_snooze(&bytes, &snooze);
+    struct command_snooze snooze = {example_id(1), .delay_ms = 7, .throttle = THROTTLE_QUEUE + 1,
+                                    .reason = slice_of(filler, KTH_NOTE_MAX)};
+    command_encode_snooze(&bytes, &snooze);
     expect(false, "throttle", "2 (queue)");
     snooze.throttle = THROTTLE_QUEUE;
-    command_encode_whole_snooze(&bytes, &snooze);
-    bytes.data[bytes.size - 1] = '\n';
+    command_encode_snooze(&bytes, &snooze);
+    expect(true, "reason", "255");
+    snooze.reason.size++;
+    command_encode_snooze(&bytes, &snooze);
     expect(false, "reason", "255");
-
-    command_encode_whole_snooze(&bytes, &snooze);
-    assert_int_equal(command_decode(buffer_slice(&bytes), &command, NULL), KTH_OK);
-    assert_int_equal(command.snooze.reason.size, KTH_NOTE_MAX);
-    assert_true(command.snooze.resets_attempts);
-    assert_int_equal(command.snooze.delay_ms, 7);
-    buffer_clear(&bytes);
+    snooze.reason = slice_text("HTTP\n429");
+    command_encode_snooze(&bytes, &snooze);
+    expect(false, "reason", "printable");
 }
 
 TEST(limits_of_snooze_extend_and_cancel)

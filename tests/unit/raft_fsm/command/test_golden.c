@@ -47,7 +47,7 @@ static void require_example(const char *name, uint16_t type, uint8_t version, ui
 
 TEST(each_command_version_since_level_6_has_an_example)
 {
-#define V(type, version, level) require_example(#type, type, version, level);
+#define V(type, version, level, ...) require_example(#type, type, version, level);
     VERSION_TABLE(V)
 #undef V
 }

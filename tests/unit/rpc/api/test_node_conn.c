@@ -112,10 +112,11 @@ TEST(renewals_and_metrics_go_around_held_calls)
     assert_true(submit());
     command_encode_extend(next_command(), &extend);
     assert_true(submit());
-    command_encode_visibility(next_command(), &extend); /* A timeout of zero ends the lease. */
+    extend.is_visibility = true;
+    command_encode_extend(next_command(), &extend); /* A timeout of zero ends the lease. */
     assert_false(submit());
     extend.lease_ms = 1000;
-    command_encode_visibility(next_command(), &extend);
+    command_encode_extend(next_command(), &extend);
     assert_true(submit());
 }
 

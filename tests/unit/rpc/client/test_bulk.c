@@ -126,14 +126,11 @@ TEST(a_cancel_takes_a_follower_before_a_newer_job_that_it_waits_for)
 /* Appends a retry in the version for feature level 11 if @flags is not 0, and otherwise in the older one. */
 static void put_retry(struct buffer *to, bool is_strict, uint8_t flags)
 {
-    struct buffer retry;
-    buffer_init(&retry, KTH_COMMAND_BYTES_MAX);
-    command_encode_retry(&retry,
-                         &(struct command_retry){.id = {{1}}, .flags = RETRY_KEEP_ATTEMPTS});
-    command_set_strict(&retry, is_strict);
-    if (flags != 0) command_want_report(&retry, is_strict ? flags | RETRY_STRICT : flags);
-    buffer_put(to, retry.data, retry.size);
-    buffer_release(&retry);
+    struct command_retry retry = {
+        .id = {{1}}, .flags = RETRY_KEEP_ATTEMPTS | flags, .reports = flags != 0};
+    if (is_strict && retry.reports) retry.flags |= RETRY_STRICT;
+    retry.is_strict = is_strict && !retry.reports;
+    command_encode_retry(to, &retry);
 }
 
 TEST(at_level_10_a_list_of_retries_is_strict_only_for_jobs_that_are_not_discarded)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raft_fsm/command/decode.h"
 #include "raft_fsm/command/layout.h"
 #include "raft_fsm/fsm.h"
 #include "rpc/client/call_engine.h"
@@ -14,12 +15,9 @@
 /* Returns true if the version changes what the query selects, so that the caller must choose it. */
 static bool is_filter(uint16_t type, uint8_t version)
 {
-#define X(known, field) \
-    if (type == (known)) return version >= COMMAND_VERSION_GROUP_FILTER;
-    GROUP_FILTER_TABLE(X)
-#undef X
-    return type == QUERY_QUEUES || type == QUERY_CAUSES || type == QUERY_PREVIEW ||
-           type == QUERY_HOLDER;
+    /* These two flags only add to the result. */
+    if (type == QUERY_SCHEDULE || type == QUERY_EXPORT) return false;
+    return command_version_find(type, version)->fields[0].place != ADDED_NOWHERE;
 }
 
 /* Submits the header of a command, and returns the version that arrives at the node. */
@@ -65,7 +63,7 @@ static void check_version(const char *name, uint16_t type, uint8_t version, uint
 
 TEST(the_call_engine_sends_the_newest_version_of_each_query_and_adds_no_filter)
 {
-#define V(type, version, level) check_version(#type, type, version, level);
+#define V(type, version, level, ...) check_version(#type, type, version, level);
     VERSION_TABLE(V)
 #undef V
 }

@@ -442,7 +442,8 @@ static void dump_schedule(struct fixture *from, struct slice name, struct buffer
     struct reader reader;
     struct slice body;
     struct json_out out;
-    command_encode_query_whole_schedule(fx_query(from), name);
+    command_encode_schedule_name(fx_query(from), QUERY_SCHEDULE, name);
+    query_raise_version(&from->query, 0);
     assert_int_equal(fx_ask(from, &body), KTH_OK);
     reader_init(&reader, body);
     assert_true(schedule_row_next(&reader, &row));
