@@ -116,16 +116,6 @@ bool cli_begin(struct cli *cli); /* Calls cli_read(), then cli_connect(). */
 /* Like cli_begin(), but also parses argv[0] as an id. */
 bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out);
 
-typedef int cli_id_fn(struct cli *cli, const struct kth_id *id);
-
-/* Checks that all arguments are ids, connects, and calls @run for each id, whose text is then in
- * argv[0]. Continues after a failure, unless it is a timeout. Returns the first failure's exit
- * code, or CLI_OK. Call cli_read() first. */
-int cli_for_each_id(struct cli *cli, cli_id_fn *run);
-
-/* Works like cli_for_each_id(), but a timeout decides the exit code, through cli_exit_after(). */
-int cli_change_each_id(struct cli *cli, cli_id_fn *change);
-
 /* Returns @code. After a change, CLI_UNKNOWN replaces CLI_UNREACHABLE, which promises no change. */
 int cli_exit_after(bool has_changed, int code);
 

@@ -327,35 +327,3 @@ bool cli_begin_with_id(struct cli *cli, struct kth_id *id_out)
 {
     return cli_read(cli) && value_id("ID", cli->argv[0], id_out) && cli_connect(cli);
 }
-
-static int each_id(struct cli *cli, cli_id_fn *run, bool is_change)
-{
-    struct kth_id id;
-    int first_failure = CLI_OK;
-    bool has_succeeded = false;
-    for (int i = 0; i < cli->argc; i++) {
-        if (!value_id("ID", cli->argv[i], &id)) return CLI_USAGE;
-    }
-    if (!cli_connect(cli)) return CLI_USAGE;
-    for (; cli->argc > 0 && kth_id_parse(cli->argv[0], &id); cli->argv++, cli->argc--) {
-        int code = run(cli, &id);
-        has_succeeded |= code == CLI_OK;
-        if (first_failure == CLI_OK) first_failure = code;
-        if (code != CLI_UNREACHABLE && code != CLI_UNKNOWN) continue;
-        if (cli->argc > 1) {
-            cli_message("skipped the %d id(s) after %s", cli->argc - 1, cli->argv[0]);
-        }
-        return is_change ? cli_exit_after(has_succeeded, code) : first_failure;
-    }
-    return first_failure;
-}
-
-int cli_for_each_id(struct cli *cli, cli_id_fn *run)
-{
-    return each_id(cli, run, false);
-}
-
-int cli_change_each_id(struct cli *cli, cli_id_fn *change)
-{
-    return each_id(cli, change, true);
-}

@@ -72,22 +72,20 @@ static void mark_expired(struct load *load, struct held_job *first)
     }
 }
 
-/* Adds the jobs that were scheduled, or the other jobs, to @graph. Returns the exit code. */
-static int add_jobs(const struct load *load, bool was_scheduled, struct retry_graph *graph)
+/* Adds the jobs that were scheduled, or the other jobs, to @ids. */
+static void add_jobs(const struct load *load, bool was_scheduled, struct buffer *ids)
 {
     const struct held_job *jobs = (const struct held_job *)(void *)load->held_jobs.data;
-    int code = CLI_OK;
-    for (size_t i = 0; i < load->held_jobs.size / sizeof(*jobs) && code == CLI_OK; i++) {
+    for (size_t i = 0; i < load->held_jobs.size / sizeof(*jobs); i++) {
         if (jobs[i].was_scheduled != was_scheduled) continue;
         if (jobs[i].is_expired) {
             char text[KTH_ID_TEXT_SIZE];
             kth_id_format(&jobs[i].id, text);
             cli_message("job %s stays cancelled, because it or a dependency has expired", text);
         } else {
-            code = job_retry_add(load->cli, &jobs[i].id, graph);
+            buffer_put(ids, &jobs[i].id, sizeof jobs[i].id);
         }
     }
-    return code;
 }
 
 int load_held_retry(struct load *load)
@@ -96,7 +94,7 @@ int load_held_retry(struct load *load)
     size_t count = load->held_jobs.size / sizeof(*jobs);
     size_t edges = load->held_edges.size / sizeof(struct held_edge);
     struct kth_stats stats;
-    struct retry_graph graph;
+    struct buffer ids;
     if (load->held_jobs.failed || load->held_edges.failed) return cli_exit_of(load_out_of_memory());
     if (count == 0) {
         cli_message("no job of the dumps is held");
@@ -110,11 +108,10 @@ int load_held_retry(struct load *load)
         if (is_due && !jobs[i].is_expired) mark_expired(load, &jobs[i]);
     }
     /* A scheduled job had not joined its ordered group yet, so it follows the group's other jobs. */
-    retry_graph_init(&graph);
-    int code = add_jobs(load, false, &graph);
-    if (code == CLI_OK) code = add_jobs(load, true, &graph);
-    if (code != CLI_OK) cli_message("no job was retried");
-    if (code == CLI_OK) code = job_retry_all(load->cli, &graph, 0);
-    retry_graph_release(&graph);
+    job_retry_list_init(&ids);
+    add_jobs(load, false, &ids);
+    add_jobs(load, true, &ids);
+    int code = job_retry_all(load->cli, &ids, 0);
+    buffer_release(&ids);
     return code;
 }

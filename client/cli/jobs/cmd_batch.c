@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/ids/id_pages.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
 #include "raft_fsm/command/command.h"
@@ -173,7 +174,7 @@ static int show_one(struct cli *cli, const struct kth_id *id)
 
 static int show_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_for_each_id(cli, show_one) : CLI_USAGE;
+    return cli_read(cli) ? id_pages_run_singly(cli, show_one, false) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_show = {
@@ -187,7 +188,7 @@ static int close_one(struct cli *cli, const struct kth_id *id)
 
 static int close_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_change_each_id(cli, close_one) : CLI_USAGE;
+    return cli_read(cli) ? id_pages_run_singly(cli, close_one, true) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_close = {
@@ -201,7 +202,7 @@ static int cancel_one(struct cli *cli, const struct kth_id *id)
 
 static int cancel_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_change_each_id(cli, cancel_one) : CLI_USAGE;
+    return cli_read(cli) ? id_pages_run_singly(cli, cancel_one, true) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_cancel = {
@@ -220,7 +221,7 @@ static int delete_one(struct cli *cli, const struct kth_id *id)
 
 static int delete_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_change_each_id(cli, delete_one) : CLI_USAGE;
+    return cli_read(cli) ? id_pages_run_singly(cli, delete_one, true) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_delete = {
@@ -239,7 +240,7 @@ static int wait_one(struct cli *cli, const struct kth_id *id)
 
 static int wait_run(struct cli *cli)
 {
-    return cli_read(cli) ? cli_for_each_id(cli, wait_one) : CLI_USAGE;
+    return cli_read(cli) ? id_pages_run_singly(cli, wait_one, false) : CLI_USAGE;
 }
 
 const struct cli_command command_batch_wait = {

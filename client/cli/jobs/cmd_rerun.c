@@ -1,22 +1,26 @@
 /* cmd_rerun.c - `kathikon rerun`: enqueues a copy of a finished job.
  *
  * The cluster creates an exact copy itself. Any other copy is an ordinary enqueue. */
-#include <kathikon/checkpoint.h>
 #include <kathikon/groups.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/ids/id_actions.h"
 #include "client/cli/jobs/args_file.h"
 #include "client/cli/jobs/cmd_job.h"
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
 #include "raft_fsm/base/limits.h"
 
+#define DEAD_LETTER_NAMES_BYTES_MAX (16u << 20)
+
 static struct {
     const char *args;
     const char *args_file;
     const char *queue;
     struct kth_id id;
+    const struct slice *new_args; /* NULL: the copy keeps the arguments. */
 } given;
 
 static const struct cli_flag flags[] = {
@@ -28,10 +32,8 @@ static const struct cli_flag flags[] = {
     {"id", "ID", "id of the copy, used as an idempotency key", .id = &given.id},
     CLI_FLAGS_END};
 
-/* A new job, with the memory for its strings. */
+/* The memory for the strings of a new job. */
 struct job_copy {
-    struct kth_new_job job;
-    struct kth_job_rules rules;
     char queue[KTH_QUEUE_NAME_MAX + 1];
     char task[KTH_WORKER_NAME_MAX + 1];
     char group[KTH_GROUP_SIZE];
@@ -45,10 +47,13 @@ static const char *string_of(struct kth_bytes bytes, char *text, size_t size)
     return text;
 }
 
-/* Describes a copy of @original that has @args. The copy borrows both. */
-static void copy_init(struct job_copy *copy, const struct kth_job *original, struct slice args)
+/* Describes a copy of @original in @job and @rules, which borrow from @original and @copy. */
+static void copy_init(struct job_copy *copy, const struct kth_job *original,
+                      struct kth_new_job *job, struct kth_job_rules *rules)
 {
-    struct kth_new_job *job = &copy->job;
+    const struct slice args = given.new_args != NULL
+                                  ? *given.new_args
+                                  : slice_of(original->args.data, original->args.size);
     struct kth_bytes tags[KTH_JOB_TAGS_MAX];
     const struct kth_bytes meta = kth_job_meta(original);
     kth_new_job_init(job);
@@ -68,9 +73,9 @@ static void copy_init(struct job_copy *copy, const struct kth_job *original, str
     for (size_t i = 0; i < job->tag_count; i++) {
         copy->tags[i] = string_of(tags[i], copy->tag_texts[i], sizeof(copy->tag_texts[i]));
     }
-    kth_job_rules(original, &copy->rules, copy->group);
-    copy->rules.expires_at_ms = 0;
-    copy->rules.expires_in_ms = 0;
+    kth_job_rules(original, rules, copy->group);
+    rules->expires_at_ms = 0;
+    rules->expires_in_ms = 0;
 }
 
 static void report_omission(bool is_omitted, const char *what)
@@ -78,31 +83,28 @@ static void report_omission(bool is_omitted, const char *what)
     if (is_omitted) cli_message("the copy leaves out the original job's %s", what);
 }
 
-static void report_omissions(struct kth_client *client, const struct kth_job *original)
+static void report_omissions(const struct id_row *row)
 {
+    const struct kth_job *original = row->job;
     struct kth_unique unique;
     struct kth_id ids[KTH_AFTER];
     struct kth_job_rules rules;
-    struct kth_bytes *checkpoint = NULL;
     char group[KTH_GROUP_SIZE];
     kth_job_rules(original, &rules, group);
-    bool is_loaded = kth_checkpoint_load(client, &original->id, &checkpoint) == KTH_OK;
     report_omission(kth_job_unique(original, &unique), "unique key");
     report_omission(kth_job_batch(original, ids), "batch");
     report_omission(kth_job_after(original, ids, NULL) > 0, "dependencies");
     report_omission(rules.expires_at_ms != 0 || rules.expires_in_ms != 0, "expiry");
-    report_omission(is_loaded && checkpoint->size > 0, "checkpoint");
-    kth_checkpoint_free(checkpoint);
+    report_omission(id_row_checkpoint(row).size > 0, "checkpoint");
 }
 
-/* Returns true if the dead-letter rule of a visible queue names @queue. */
-static bool is_dead_letter_queue(struct kth_client *client, struct slice queue)
+/* Appends the queues that the dead-letter rules of the visible queues name to @names. */
+static void dead_letter_queues_fetch(struct kth_client *client, struct buffer *names)
 {
     struct query_queue_facts query = {.limit = KTH_PAGE_MAX};
     struct reader page;
     struct queue_rules_row row;
     struct call call;
-    bool is_named = false;
     client_query(client, &call);
     do {
         buffer_clear(&call.command);
@@ -112,12 +114,27 @@ static bool is_dead_letter_queue(struct kth_client *client, struct slice queue)
         reader_init(&page, call.body);
         for (uint16_t left = read_u16(&page); left > 0 && queue_rules_row_next(&page, &row);
              left--) {
-            is_named |= slice_equal(row.attributes.dead_letter_queue, queue);
+            const struct slice name = row.attributes.dead_letter_queue;
+            if (name.size > 0) buffer_put_slice16(names, name);
         }
         query.cursor = read_slice16(&page);
-    } while (!is_named && reader_done(&page) && query.cursor.size > 0);
+    } while (reader_done(&page) && query.cursor.size > 0);
     call_release(&call);
-    return is_named;
+}
+
+static bool is_dead_letter_queue(struct kth_client *client, struct slice queue)
+{
+    static struct buffer names;
+    struct reader reader;
+    if (names.size_max == 0) {
+        buffer_init(&names, DEAD_LETTER_NAMES_BYTES_MAX);
+        dead_letter_queues_fetch(client, &names);
+    }
+    reader_init(&reader, buffer_slice(&names));
+    for (struct slice name; (name = read_slice16(&reader)).size > 0;) {
+        if (slice_equal(name, queue)) return true;
+    }
+    return false;
 }
 
 /* Prints a notice if the copy of @original is in a dead-letter queue, unless the previous copy went
@@ -139,58 +156,6 @@ static void report_dead_letter_queue(struct kth_client *client, const struct kth
                 name, (int)source.size, (const char *)source.data);
 }
 
-/* Sends the query in @call, which then holds the job's bytes. Returns false if no job can be read. */
-static bool job_fetch(struct kth_client *client, struct call *call, struct kth_job *job_out)
-{
-    call->accepts_hidden = true;
-    return client_request(client, call) == KTH_OK &&
-           kth_job_decode(call->body.data, call->body.size, job_out) == KTH_OK;
-}
-
-/* Reads the job @id without its arguments, like job_fetch(). The caller must release @call. */
-static bool row_fetch(struct kth_client *client, const struct kth_id *id, struct call *call,
-                      struct kth_job *job_out)
-{
-    client_query(client, call);
-    command_encode_query_job_row(&call->command, &(struct query_job_row){.id = *id});
-    return job_fetch(client, call, job_out);
-}
-
-/* Finds the unfinished job that an exact copy of @original may replace. Returns false if there is none. */
-static bool holder_find(struct kth_client *client, const struct kth_job *original,
-                        struct kth_id *id_out)
-{
-    struct call call;
-    struct kth_unique unique;
-    struct kth_job holder;
-    if (!kth_job_unique(original, &unique) || !unique.replace) return false;
-    const struct query_holder query = {
-        .key = slice_of(unique.key.data, unique.key.size),
-        .queue = slice_of(original->queue.data, original->queue.size),
-        .task = slice_of(original->worker.data, original->worker.size),
-    };
-    client_query(client, &call);
-    command_encode_query_holder(&call.command, &query);
-    bool is_found = job_fetch(client, &call, &holder) && holder.state < KTH_JOB_COMPLETED;
-    if (is_found) *id_out = holder.id;
-    call_release(&call);
-    return is_found;
-}
-
-static void report_if_replaced(struct kth_client *client, const struct kth_id *id)
-{
-    struct call call;
-    struct kth_job holder;
-    if (row_fetch(client, id, &call, &holder) && holder.state == KTH_JOB_CANCELLED) {
-        char text[KTH_ID_TEXT_SIZE];
-        kth_id_format(id, text);
-        cli_message("the copy replaced job %s, which was waiting with the same unique key; if you "
-                    "still need that job, run kathikon rerun %s",
-                    text, text);
-    }
-    call_release(&call);
-}
-
 /* Prints the id of the copy and returns the exit code. */
 static int copy_print(const struct cli *cli, const struct kth_id *id, const struct kth_id *of)
 {
@@ -206,81 +171,172 @@ static int copy_print(const struct cli *cli, const struct kth_id *id, const stru
     return CLI_OK;
 }
 
-static int copy_enqueue(const struct cli *cli, const struct kth_job *original, struct slice args)
+/* ---- Copies with changes ---- */
+
+/* The copies of one page. */
+struct copies {
+    size_t count;
+    struct job_copy *memory;
+    struct kth_new_job *jobs;
+    struct kth_job_rules *rules;
+    enum kth_status status; /* Of the whole enqueue. */
+    char error[CLIENT_ERROR_SIZE];
+};
+
+/* Prints the outcome of @row, whose context is its copy if it has one. Returns the exit code. */
+static int copy_report(const struct cli *cli, const struct id_row *row, const struct copies *copies)
 {
-    struct job_copy copy;
-    uint8_t state = original->state;
-    if (state != KTH_JOB_COMPLETED && state != KTH_JOB_CANCELLED && state != KTH_JOB_DISCARDED) {
+    const struct kth_new_job *copy = row->context;
+    if (row->job == NULL) return id_row_failed(cli, row, &row->calls[ID_JOB]);
+    if (copy == NULL) {
         cli_message(
             "the job is still %s, so both it and the copy could run; first run kathikon cancel %s",
-            kth_job_state_text(state), cli->argv[0]);
+            kth_job_state_text(row->job->state), row->text);
         return CLI_REFUSED;
     }
-    copy_init(&copy, original, args);
-    enum kth_status status = kth_enqueue_with(cli->client, &copy.job, &copy.rules);
-    if (status != KTH_OK) return enqueue_failed(cli, &copy.job, status);
-    int code = copy_print(cli, &copy.job.id, &original->id);
-    report_omissions(cli->client, original);
-    report_dead_letter_queue(cli->client, original);
-    if (state == KTH_JOB_DISCARDED) {
+    if (copy->status != KTH_OK && copy->status != KTH_ERR_EXISTS) {
+        bool has_own_error = copies->status == KTH_OK ||
+                             (copy->status != KTH_ERR_UNKNOWN && copy->status != copies->status);
+        return enqueue_failed(cli, copy,
+                              client_fail(cli->client,
+                                          has_own_error ? copy->status : copies->status, "%s",
+                                          has_own_error ? copy->error : copies->error));
+    }
+    int code = copy_print(cli, &copy->id, &row->job->id);
+    report_omissions(row);
+    report_dead_letter_queue(cli->client, row->job);
+    if (row->job->state == KTH_JOB_DISCARDED) {
         cli_message("a bulk retry would still run the original job; to prevent that, run "
                     "kathikon delete %s",
-                    cli->argv[0]);
+                    row->text);
     }
     return code;
 }
 
-/* Enqueues a copy of the job @of with @args, or with the job's own arguments if @args is NULL. */
-static int rerun_changed(const struct cli *cli, const struct kth_id *of, const struct slice *args)
+/* Returns true if the cluster has or may have stored the copy of @row. */
+static bool copy_may_exist(const struct id_row *row, const struct copies *copies)
 {
-    struct kth_job *original = NULL;
-    enum kth_status status = kth_get(cli->client, of, &original);
-    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
-    int code = copy_enqueue(
-        cli, original, args != NULL ? *args : slice_of(original->args.data, original->args.size));
-    kth_job_free(original);
-    return code;
+    const struct kth_new_job *copy = row->context;
+    if (copy == NULL) return false;
+    return copy->status == KTH_OK ||
+           (copy->status == KTH_ERR_UNKNOWN && copies->status == KTH_ERR_UNKNOWN);
 }
 
-static int rerun_corrected(struct cli *cli, struct slice args)
+static void rerun_changed(struct id_page *page)
 {
-    struct kth_id of;
-    if (!value_id("ID", cli->argv[0], &of) || !cli_connect(cli)) return CLI_USAGE;
-    return rerun_changed(cli, &of, &args);
-}
-
-static int rerun_in_queue(struct cli *cli, const struct kth_id *of)
-{
-    return rerun_changed(cli, of, NULL);
-}
-
-/* Enqueues an exact copy of the job @of, which errors call @name. The notices need a readable job. */
-static int rerun_exact(const struct cli *cli, const struct kth_id *of, const char *name)
-{
-    struct call call;
-    struct kth_job original;
-    struct kth_id holder;
-    struct kth_id id = given.id;
-    bool is_readable = row_fetch(cli->client, of, &call, &original);
-    bool has_holder = is_readable && holder_find(cli->client, &original, &holder);
-    enum kth_status status = call.status;
-    if (cli_exit_of(status) != CLI_UNREACHABLE) status = kth_rerun(cli->client, of, &id, NULL);
-    int code = status == KTH_OK ? copy_print(cli, &id, of) : cli_failed(cli, name, status);
-    if (status == KTH_OK && has_holder) report_if_replaced(cli->client, &holder);
-    if (status == KTH_OK && is_readable) report_dead_letter_queue(cli->client, &original);
-    call_release(&call);
-    return code;
-}
-
-static int rerun_unchanged(struct cli *cli)
-{
-    int code = cli_connect(cli) ? CLI_OK : CLI_USAGE;
-    for (int i = 0; i < cli->argc && code == CLI_OK; i++) {
-        struct kth_id of;
-        if (!value_id("ID", cli->argv[i], &of)) return CLI_USAGE;
-        code = rerun_exact(cli, &of, cli->argv[i]);
+    struct kth_client *client = page->cli->client;
+    struct copies copies = {
+        .memory = output_check_alloc(calloc(page->count, sizeof *copies.memory)),
+        .jobs = output_check_alloc(calloc(page->count, sizeof *copies.jobs)),
+        .rules = output_check_alloc(calloc(page->count, sizeof *copies.rules)),
+    };
+    id_page_get_jobs(page);
+    for (size_t i = 0; i < page->count; i++) {
+        struct id_row *row = page->rows[i];
+        if (row->job == NULL || row->job->state < KTH_JOB_COMPLETED) continue;
+        const size_t at = copies.count++;
+        copy_init(&copies.memory[at], row->job, &copies.jobs[at], &copies.rules[at]);
+        row->context = &copies.jobs[at];
+        id_row_ask_checkpoint(page, row);
     }
+    id_page_send(page, 0, page->count);
+    copies.status = kth_enqueue_many_with(client, copies.jobs, copies.rules, copies.count);
+    (void)snprintf(copies.error, sizeof copies.error, "%s", kth_client_error(client));
+    for (size_t i = 0; i < page->count; i++) {
+        struct id_row *row = page->rows[i];
+        if (page->is_over && !copy_may_exist(row, &copies)) continue;
+        id_page_record(page, row, copy_report(page->cli, row, &copies));
+    }
+    free(copies.memory);
+    free(copies.jobs);
+    free(copies.rules);
+}
+
+/* Enqueues copies with @args, or with the jobs' own arguments if @args is NULL. */
+static int rerun_with(struct cli *cli, const struct slice *args)
+{
+    given.new_args = args;
+    int code = id_pages_run(
+        cli, &(struct id_command){.run = rerun_changed, .changes = true, .reads_records = true});
+    given.new_args = NULL;
     return code;
+}
+
+/* ---- Exact copies ---- */
+
+/* Finds the unfinished job that an exact copy for @row may replace. Returns false if there is none. */
+static bool replaceable_find(const struct id_row *row, struct kth_job *holder_out)
+{
+    struct kth_unique unique;
+    return id_call_job(&row->calls[ID_HOLDER], holder_out) &&
+           holder_out->state < KTH_JOB_COMPLETED && kth_job_unique(row->job, &unique) &&
+           unique.replace;
+}
+
+static bool may_be_rejected(const struct id_page *page, const struct id_row *row)
+{
+    const struct call *query = &row->calls[ID_HOLDER];
+    struct kth_job holder;
+    if (!id_row_is_permitted(page, row, PERMISSION_MANAGE)) return true;
+    if (row->job->state < KTH_JOB_COMPLETED) return true;
+    if (query->state != CALL_DONE || query->status == KTH_ERR_NOT_FOUND) return false;
+    return !replaceable_find(row, &holder) || holder.token != 0; /* It may be busy. */
+}
+
+static void exact_encode(struct id_page *page, struct id_row *row)
+{
+    struct kth_id *id = row->context;
+    *id = given.id;
+    if (kth_id_is_zero(id)) kth_id_new(id);
+    command_encode_rerun(id_row_begin(page, row, ID_ACTION),
+                         &(struct command_rerun){.of = row->id, .id = *id});
+}
+
+static void ask_if_replaced(struct id_page *page, struct id_row *row)
+{
+    struct kth_job holder;
+    if (!replaceable_find(row, &holder)) return;
+    command_encode_query_job_row(id_row_begin(page, row, ID_HOLDER),
+                                 &(struct query_job_row){.id = holder.id});
+    row->calls[ID_HOLDER].accepts_hidden = true;
+}
+
+/* Prints the outcome of an exact copy. The notices need a readable job. */
+static int exact_print(struct cli *cli, struct id_row *row)
+{
+    const struct call *query = &row->calls[ID_HOLDER];
+    struct kth_job holder;
+    uint8_t state;
+    int code = id_row_state(cli, row, &state);
+    if (code != CLI_OK) return code;
+    code = copy_print(cli, row->context, &row->id);
+    if (query->type == QUERY_JOB_ROW && id_call_job(query, &holder) &&
+        holder.state == KTH_JOB_CANCELLED) {
+        char text[KTH_ID_TEXT_SIZE];
+        kth_id_format(&holder.id, text);
+        cli_message("the copy replaced job %s, which was waiting with the same unique key; if you "
+                    "still need that job, run kathikon rerun %s",
+                    text, text);
+    }
+    if (row->job != NULL) report_dead_letter_queue(cli->client, row->job);
+    return code;
+}
+
+static void rerun_exact(struct id_page *page)
+{
+    static struct kth_id copy_ids[ID_PAGE_ROWS_MAX];
+    if (!id_page_look_up(page)) return;
+    for (size_t i = 0; i < page->count; i++) {
+        if (id_page_repeats_key(page, i)) page->count = i; /* The earlier copy takes the key. */
+    }
+    id_page_find_holders(page);
+    for (size_t i = 0; i < page->count; i++) {
+        struct id_row *row = page->rows[i];
+        if (i > 0 && row->calls[ID_HOLDER].status == KTH_ERR_NOMEM) page->count = i;
+        row->context = &copy_ids[i];
+        row->ends_round = may_be_rejected(page, row);
+    }
+    id_page_act(page, &(struct id_action){exact_encode, ask_if_replaced, exact_print});
 }
 
 static int rerun_run(struct cli *cli)
@@ -296,13 +352,16 @@ static int rerun_run(struct cli *cli)
             return cli_usage(
                 cli, "--args is empty; to remove the arguments, pass --args-file /dev/null");
         }
-        return args_check(given.args) ? rerun_corrected(cli, slice_text(given.args)) : CLI_USAGE;
+        const struct slice text = slice_text(given.args);
+        return args_check(given.args) ? rerun_with(cli, &text) : CLI_USAGE;
     }
     if (given.args_file == NULL) {
-        return given.queue == NULL ? rerun_unchanged(cli) : cli_change_each_id(cli, rerun_in_queue);
+        static const struct id_command exact = {.run = rerun_exact, .changes = true, .stops = true};
+        return given.queue == NULL ? id_pages_run(cli, &exact) : rerun_with(cli, NULL);
     }
     if (!args_file_read(given.args_file, &args)) return CLI_USAGE;
-    int code = rerun_corrected(cli, buffer_slice(&args));
+    const struct slice bytes = buffer_slice(&args);
+    int code = rerun_with(cli, &bytes);
     buffer_release(&args);
     return code;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/commands.h"
+#include "client/cli/ids/id_pages.h"
 #include "client/cli/jobs/job_result.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
@@ -13,7 +14,7 @@
 
 /* ---- wait ---- */
 
-static bool has_several_ids;
+#define WAITS_PER_PAGE 8u /* After these long polls, more jobs may have finished. */
 
 static int job_write(const struct cli *cli, const struct kth_job *job)
 {
@@ -28,33 +29,63 @@ static int job_write(const struct cli *cli, const struct kth_job *job)
         if (!output_close()) return CLI_REFUSED;
     } else if (wants_result) {
         if (!terminal_write(result)) return CLI_REFUSED;
-        if (has_several_ids && strip_final_newline(result).size == result.size) (void)putchar('\n');
+        if (cli->argc > 1 && strip_final_newline(result).size == result.size) (void)putchar('\n');
     }
     if (is_dropped) return CLI_DROPPED;
     if (job->state == KTH_JOB_CANCELLED) return CLI_CANCELLED;
     return job->state == KTH_JOB_DISCARDED ? CLI_DISCARDED : CLI_OK;
 }
 
-static int wait_one(struct cli *cli, const struct kth_id *id)
+static int wait_failed(const struct cli *cli, const struct id_row *row, enum kth_status status)
+{
+    if (status != KTH_ERR_NOT_FOUND) return cli_failed(cli, row->text, status);
+    cli_message("%s: %s; the job may have finished and been removed", row->text,
+                kth_client_error(cli->client));
+    return cli_exit_of(status);
+}
+
+static int wait_one(const struct cli *cli, const struct id_row *row)
 {
     struct kth_job *job = NULL;
-    enum kth_status status = kth_wait(cli->client, id, waiting_ms, &job);
-    if (status == KTH_ERR_NOT_FOUND) {
-        cli_message("%s: %s; the job may have finished and been removed", cli->argv[0],
-                    kth_client_error(cli->client));
-        return cli_exit_of(status);
-    }
-    if (status != KTH_OK) return cli_failed(cli, cli->argv[0], status);
+    enum kth_status status = kth_wait(cli->client, &row->id, waiting_ms, &job);
+    if (status != KTH_OK) return wait_failed(cli, row, status);
     int code = job_write(cli, job);
     kth_job_free(job);
     return code;
 }
 
+/* Reads all jobs without waiting, and then waits for each unfinished job in its turn. */
+static void wait_page(struct id_page *ids)
+{
+    struct cli *cli = ids->cli;
+    unsigned waits = 0;
+    for (size_t i = 0; i < ids->count && cli->argc > 1; i++) {
+        command_encode_query_wait(id_row_begin(ids, ids->rows[i], ID_JOB),
+                                  &(struct query_wait){.id = ids->rows[i]->id});
+    }
+    if (cli->argc > 1) id_page_read_jobs(ids);
+    for (size_t i = 0; i < ids->count && !ids->is_over; i++) {
+        struct id_row *row = ids->rows[i];
+        const struct call *read = &row->calls[ID_JOB];
+        int code;
+        /* After a wait, a missing job may have been enqueued. */
+        if (row->job != NULL && row->job->state >= KTH_JOB_COMPLETED) {
+            code = job_write(cli, row->job);
+        } else if (read->status == KTH_ERR_NOT_FOUND && waits == 0) {
+            code =
+                wait_failed(cli, row, client_fail(cli->client, read->status, "%s", read->message));
+        } else {
+            code = wait_one(cli, row);
+            if (++waits == WAITS_PER_PAGE) ids->count = i + 1;
+        }
+        id_page_record(ids, row, code);
+    }
+}
+
 static int wait_run(struct cli *cli)
 {
-    if (!cli_read(cli)) return CLI_USAGE;
-    has_several_ids = cli->argc > 1;
-    return cli_for_each_id(cli, wait_one);
+    static const struct id_command command = {.run = wait_page, .reads_records = true};
+    return cli_read(cli) ? id_pages_run(cli, &command) : CLI_USAGE;
 }
 
 static const struct cli_flag wait_flags[] = {

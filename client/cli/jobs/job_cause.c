@@ -1,35 +1,44 @@
 #include "client/cli/jobs/job_cause.h"
 
-#include <kathikon/groups.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "client/cli/output.h"
-#include "client/lib/core/client.h"
+#include "raft_fsm/command/job_rules.h"
 #include "rpc/client/os.h"
 #include "rpc/client/values/cause_text.h"
 #include "rpc/json/group_json.h"
 
-static void fetch(struct kth_client *client, const struct kth_job *job,
-                  void (*show)(const struct kth_job *job, const struct cause_row *row,
-                               const char *message))
+void job_cause_ask(const struct id_page *page, struct id_row *row)
 {
-    struct call call;
+    const struct kth_job *job = row->job;
+    const struct slice options = slice_of(job->options.data, job->options.size);
     struct job_link link;
-    bool has_link = job_link_find(slice_of(job->options.data, job->options.size), &link);
-    if (job->state >= KTH_JOB_COMPLETED && !has_link) return;
-    client_query(client, &call);
-    command_encode_query_cause(&call.command, &(struct query_cause){.id = job->id});
-    if (client_request(client, &call) == KTH_OK) {
-        struct reader reader;
-        struct cause_row row;
-        reader_init(&reader, call.body);
-        if (cause_row_next(&reader, &row) && row.cause != CAUSE_NONE) {
-            char text[CAUSE_TEXT_SIZE];
-            show(job, &row, cause_text(&row, text));
-        }
+    struct job_group group;
+    bool is_due = job->state == KTH_JOB_AVAILABLE ||
+                  (job->state == KTH_JOB_RETRYABLE && job->available_at_ms <= os_wall_ms());
+    if (job->state < KTH_JOB_COMPLETED || (!page->cli->json && job_link_find(options, &link))) {
+        command_encode_query_cause(id_row_begin(page, row, ID_CAUSE),
+                                   &(struct query_cause){.id = job->id});
     }
-    call_release(&call);
+    if (page->cli->json && is_due && job_group_find(options, &group)) {
+        const struct query_groups query = {
+            .queue = slice_of(job->queue.data, job->queue.size), .group = group.key, .limit = 1};
+        command_encode_query_groups(id_row_begin(page, row, ID_GROUP), &query);
+    }
+}
+
+static void show_cause(const struct id_row *row,
+                       void (*show)(const struct kth_job *job, const struct cause_row *cause,
+                                    const char *message))
+{
+    struct reader reader;
+    struct cause_row cause;
+    char text[CAUSE_TEXT_SIZE];
+    reader_init(&reader, row->calls[ID_CAUSE].body);
+    if (cause_row_next(&reader, &cause) && cause.cause != CAUSE_NONE) {
+        show(row->job, &cause, cause_text(&cause, text));
+    }
 }
 
 /* Returns the label for the job or batch that @row names. */
@@ -64,9 +73,9 @@ static void print(const struct kth_job *job, const struct cause_row *row, const 
     }
 }
 
-void job_cause_print(struct kth_client *client, const struct kth_job *job)
+void job_cause_print(const struct id_row *row)
 {
-    fetch(client, job, print);
+    show_cause(row, print);
 }
 
 static void put(const struct kth_job *job, const struct cause_row *row, const char *message)
@@ -81,26 +90,20 @@ static void put(const struct kth_job *job, const struct cause_row *row, const ch
 }
 
 /* Adds `blocked_by`, which describes the group of a due job, whatever else holds the job. */
-static void put_group_block(struct kth_client *client, const struct kth_job *job)
+static void put_group_block(const struct id_row *row)
 {
-    struct kth_job_rules rules;
-    struct kth_group_list *found = NULL;
-    char group[KTH_GROUP_SIZE];
-    char queue[KTH_QUEUE_NAME_MAX + 1];
-    bool is_due = job->state == KTH_JOB_AVAILABLE ||
-                  (job->state == KTH_JOB_RETRYABLE && job->available_at_ms <= os_wall_ms());
-    kth_job_rules(job, &rules, group);
-    if (!is_due || rules.group == NULL) return;
-    (void)snprintf(queue, sizeof queue, "%.*s", (int)job->queue.size,
-                   (const char *)job->queue.data);
-    if (kth_group(client, queue, group, &found) == KTH_OK && found->count == 1) {
-        output_text("blocked_by", group_block_name(found->groups->blocked_by));
+    struct reader reader;
+    struct group_totals totals;
+    struct group_row group;
+    reader_init(&reader, row->calls[ID_GROUP].body);
+    if (group_totals_next(&reader, &totals) && read_u16(&reader) == 1 &&
+        group_row_next(&reader, &group)) {
+        output_text("blocked_by", group_block_name(group.block));
     }
-    kth_group_list_free(found);
 }
 
-void job_cause_put(struct kth_client *client, const struct kth_job *job)
+void job_cause_put(const struct id_row *row)
 {
-    put_group_block(client, job);
-    if (job->state < KTH_JOB_COMPLETED) fetch(client, job, put);
+    put_group_block(row);
+    show_cause(row, put);
 }

@@ -1,6 +1,7 @@
 #include "client/cli/jobs/timed_keys.h"
 
 #include "client/cli/commands.h"
+#include "client/cli/ids/id_pages.h"
 #include "client/cli/output.h"
 #include "client/lib/core/client.h"
 #include "raft_fsm/command/job_options.h"
@@ -81,23 +82,18 @@ static int check(const struct cli *cli, const struct removal *removal)
     return CLI_OK;
 }
 
-int timed_keys_check_ids(const struct cli *cli)
+/* A delete stops at an unknown id, so the check ends there too. */
+static void check_page(struct id_page *page)
 {
-    enum kth_status status = KTH_OK;
-    bool has_warned = false;
-    for (int i = 0; i < cli->argc && status == KTH_OK && !has_warned; i++) {
-        struct query_job_row query = {.id = {{0}}};
-        struct call call;
-        struct kth_job job;
-        if (!kth_id_parse(cli->argv[i], &query.id)) break;
-        client_query(cli->client, &call);
-        command_encode_query_job_row(&call.command, &query);
-        status = client_request(cli->client, &call);
-        if (status == KTH_OK) status = kth_job_decode(call.body.data, call.body.size, &job);
-        has_warned = status == KTH_OK && timed_key_warn(&job);
-        call_release(&call);
+    if (!id_page_look_up(page)) return;
+    for (size_t i = 0; i < page->count && !page->is_over; i++) {
+        page->is_over = page->rows[i]->job == NULL || timed_key_warn(page->rows[i]->job);
     }
-    return fail_if_unreachable(cli, status);
+}
+
+int timed_keys_check_ids(struct cli *cli)
+{
+    return id_pages_run(cli, &(struct id_command){.run = check_page, .stops = true});
 }
 
 int timed_keys_check_pages(const struct cli *cli, job_pages_fn *page, const void *filter)

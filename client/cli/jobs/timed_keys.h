@@ -17,7 +17,7 @@ bool timed_key_has_ended(const struct kth_job *job);
 bool timed_key_warn(const struct kth_job *job);
 
 /* Each of these functions warns about the first affected job, and returns the exit code. */
-int timed_keys_check_ids(const struct cli *cli); /* Checks the command's arguments. */
+int timed_keys_check_ids(struct cli *cli); /* Checks the command's arguments. */
 int timed_keys_check_pages(const struct cli *cli, job_pages_fn *page, const void *filter);
 int timed_keys_check_purge(const struct cli *cli, const char *queue, const struct kth_purge *purge);
 

@@ -90,6 +90,7 @@ static void waves_assign(const struct retry_graph *graph, struct retry_node *nod
         }
         node->stage = RETRY_NODE_OPEN;
         struct retry_node *dependency = dependency_find(graph, node->edge_next);
+        if (dependency != NULL) dependency->has_dependents = true;
         if (dependency == NULL || dependency->stage == RETRY_NODE_OPEN) {
             node->edge_next++;
         } else if (dependency->stage == RETRY_NODE_PLACED) {
@@ -130,8 +131,11 @@ bool retry_graph_index(struct retry_graph *graph)
 
 struct retry_node *retry_graph_next(struct retry_graph *graph)
 {
-    if (graph->next == graph->count) return NULL;
-    struct retry_node *node = graph->order[graph->next++];
+    return graph->next < graph->count ? graph->order[graph->next++] : NULL;
+}
+
+void retry_graph_check(const struct retry_graph *graph, struct retry_node *node)
+{
     node->blocker = node->head->group_blocker;
     for (size_t edge = node->edge; edge < node->edge_end; edge++) {
         const struct retry_node *dependency = dependency_find(graph, edge);
@@ -139,11 +143,17 @@ struct retry_node *retry_graph_next(struct retry_graph *graph)
         node->is_strict = true;
         if (dependency->stage == RETRY_NODE_LEFT) node->blocker = dependency;
     }
-    return node;
+}
+
+bool retry_node_can_block(const struct retry_node *node)
+{
+    bool needs_retry = node->state == 0 || node->state >= KTH_JOB_CANCELLED;
+    return needs_retry && (node->group != 0 || node->has_dependents);
 }
 
 void retry_graph_leave(struct retry_node *node)
 {
+    if (!retry_node_can_block(node)) return;
     node->stage = RETRY_NODE_LEFT;
     if (node->head->group_blocker == NULL) node->head->group_blocker = node;
 }

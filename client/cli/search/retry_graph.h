@@ -15,11 +15,12 @@
 struct retry_node {
     struct kth_id id;
     uint8_t state; /* The job's state, or 0 if it is unknown. */
-    /* Set by retry_graph_next(). */
+    /* Set by retry_graph_check(). */
     bool is_strict;                   /* The graph has a dependency of the job. */
     const struct retry_node *blocker; /* The job that this job must not overtake, or NULL. */
     /* Private. */
     enum { RETRY_NODE_NEW, RETRY_NODE_OPEN, RETRY_NODE_PLACED, RETRY_NODE_LEFT } stage;
+    bool has_dependents;
     uint32_t wave;
     uint64_t group;
     size_t edge; /* The job's dependencies are the edges from `edge` up to `edge_end`. */
@@ -51,7 +52,14 @@ bool retry_graph_index(struct retry_graph *graph);
 /* Returns the next job, or NULL after the last. */
 struct retry_node *retry_graph_next(struct retry_graph *graph);
 
-/* Records that @node was not retried, which blocks its dependents and the rest of its group. */
+/* Decides whether @node must be left, given the jobs that were left so far. */
+void retry_graph_check(const struct retry_graph *graph, struct retry_node *node);
+
+/* Returns true if leaving @node can block a later job. */
+bool retry_node_can_block(const struct retry_node *node);
+
+/* Records that @node was not retried, which blocks its dependents and the rest of its group. A job that
+ * is already waiting, running or completed blocks no other job. */
 void retry_graph_leave(struct retry_node *node);
 
 #endif

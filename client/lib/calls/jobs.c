@@ -65,11 +65,9 @@ void kth_change_init(struct kth_change *change)
     if (change != NULL) *change = (struct kth_change){.size = sizeof *change};
 }
 
-enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *id,
-                               const struct kth_change *change, uint8_t *state_out)
+enum kth_status client_change_read(struct kth_client *client, const struct kth_change *change,
+                                   struct command_change *command_out)
 {
-    struct call call;
-    if (!client_begin(client)) return KTH_ERR_MISUSE;
     if (change == NULL || change->size != sizeof *change) {
         return client_fail(
             client, KTH_ERR_MISUSE,
@@ -83,18 +81,27 @@ enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *i
         return client_fail(client, KTH_ERR_INVALID,
                            "invalid queue name: expected 1 to 128 bytes of [A-Za-z0-9._:/-]");
     }
-    if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
-    struct command_change command = {
-        .id = *id,
-        .priority = change->priority,
-        .schedule_at_ms = change->schedule_at_ms,
-    };
-    if (change->priority_set) command.mask |= CHANGE_PRIORITY;
-    if (change->schedule_set) command.mask |= CHANGE_SCHEDULE;
+    *command_out = (struct command_change){.priority = change->priority,
+                                           .schedule_at_ms = change->schedule_at_ms};
+    if (change->priority_set) command_out->mask |= CHANGE_PRIORITY;
+    if (change->schedule_set) command_out->mask |= CHANGE_SCHEDULE;
     if (change->queue != NULL) {
-        command.mask |= CHANGE_QUEUE;
-        command.queue = slice_text(change->queue);
+        command_out->mask |= CHANGE_QUEUE;
+        command_out->queue = slice_text(change->queue);
     }
+    return KTH_OK;
+}
+
+enum kth_status kth_change_job(struct kth_client *client, const struct kth_id *id,
+                               const struct kth_change *change, uint8_t *state_out)
+{
+    struct call call;
+    struct command_change command = {};
+    if (!client_begin(client)) return KTH_ERR_MISUSE;
+    enum kth_status status = client_change_read(client, change, &command);
+    if (status != KTH_OK) return status;
+    if (!client_begin_job(client, id, &call)) return KTH_ERR_MISUSE;
+    command.id = *id;
     command_encode_change(&call.command, &command);
     return client_request_state(client, &call, "a change request", state_out);
 }

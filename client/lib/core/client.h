@@ -270,6 +270,11 @@ enum kth_status client_heartbeat_run(struct kth_client *client, _Atomic bool *ha
  * the request kept every session alive. */
 enum kth_status client_wish(struct kth_client *client, int *wish_out, bool *heard_out);
 
+/* Validates @change and fills in @command_out, except for its id. The queue name is borrowed. Sets the
+ * error message on failure. */
+enum kth_status client_change_read(struct kth_client *client, const struct kth_change *change,
+                                   struct command_change *command_out);
+
 /* Converts @filter, which may be NULL, and borrows its strings. The cluster checks their
  * lengths. */
 void client_dead_filter(const struct kth_dead_filter *filter, struct dead_filter *filter_out);
