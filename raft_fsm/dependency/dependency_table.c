@@ -102,15 +102,14 @@ void dependency_table_remove(struct dependency_table *table, uint32_t slot)
     pages_free_slot(&table->groups, at);
 }
 
-void dependency_table_ready(struct dependency_table *table, uint32_t group, uint64_t seq,
+void dependency_table_ready(struct dependency_table *table, uint32_t group, uint64_t rank,
                             bool ready)
 {
     const uint32_t *place = chunks_at(&table->group_side, group);
-    if ((*place != 0) == ready) return;
-    if (ready) {
-        struct timer timer = {.due = 0, .seq = seq, .slot = group};
-        timer_heap_add(&table->ready, &timer);
-    } else {
+    const struct timer timer = {.due = 0, .seq = rank, .slot = group};
+    if (*place != 0) {
+        if (ready && timer_heap_contains(&table->ready, &timer)) return;
         timer_heap_remove(&table->ready, group);
     }
+    if (ready) timer_heap_add(&table->ready, &timer);
 }

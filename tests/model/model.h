@@ -53,6 +53,7 @@ struct model_kept {
     enum model_class cancelled_as;
     bool is_passed;
     bool is_overdue;
+    bool is_superseded; /* The job had lost its key, and has taken its successor's outcome. */
 };
 
 /* What a follower waits for, or what has stopped or replaced a cancelled job. */

@@ -155,8 +155,18 @@ static bool is_ready(const struct model *model, const struct turn *turn)
     return verdict != VERDICT_NONE;
 }
 
+/* Returns when @job has taken its successor's outcome, or else 0. */
+static uint64_t superseded_at(const struct model_job *job)
+{
+    bool is_finished = !job->gone && job->view.state >= KTH_JOB_COMPLETED;
+    return is_finished && job->kept.is_superseded ? job->order : 0;
+}
+
 static bool comes_before(const struct turn *a, const struct turn *b)
 {
+    if (superseded_at(a->upstream) != superseded_at(b->upstream)) {
+        return superseded_at(a->upstream) > superseded_at(b->upstream);
+    }
     if (a->upstream != b->upstream) return a->upstream->view.seq < b->upstream->view.seq;
     if (a->edge != b->edge) return a->edge < b->edge;
     if (a->job != b->job) return model_edge_order(a->job) < model_edge_order(b->job);

@@ -181,6 +181,7 @@ void model_follow_settle(struct model *model, struct model_job *job)
 {
     struct model_job *ended = job->link.job;
     struct model_job *next = next_successor(model, job, ended);
+    bool is_superseded = model_link_edge(job) == EDGE_SUPERSEDED;
     uint8_t outcome = ended->gone ? 0 : ended->view.state;
     if (outcome == KTH_JOB_COMPLETED && (!model_is_restart(job) || model_key_is_timed(ended))) {
         complete(model, job, ended);
@@ -194,4 +195,5 @@ void model_follow_settle(struct model *model, struct model_job *job)
     } else {
         model_look_up_key(model, job);
     }
+    job->kept.is_superseded = is_superseded;
 }

@@ -119,10 +119,19 @@ uint32_t transition_dependency_failed(const struct fsm *fsm, const struct job *j
     return SLOT_NONE;
 }
 
+/* Returns the rank of the dependents of @job among those of other jobs. Replaced jobs end from the newest
+ * to the oldest, so the one that ended last goes first. A load reverses their seqs. */
+static uint64_t rank_of(const struct job *job)
+{
+    const uint64_t middle = UINT64_C(1) << 63;
+    return job_is_finished(job) && job->kept.is_superseded ? middle - job->order
+                                                           : middle + job->seq;
+}
+
 /* Updates whether the dependents of the job in slot @upstream are ready to be processed. */
 static void refresh(struct fsm *fsm, uint32_t upstream, uint32_t group)
 {
-    dependency_table_ready(&fsm->dependencies, group, job_at(&fsm->jobs, upstream)->seq,
+    dependency_table_ready(&fsm->dependencies, group, rank_of(job_at(&fsm->jobs, upstream)),
                            ready_list(fsm, group) != DEPENDENTS_LISTS);
 }
 

@@ -2,7 +2,7 @@
 #include "raft_fsm/command/job_options.h"
 #include "raft_fsm/state/state.h"
 #include "tests/support/test.h"
-#include "tests/unit/raft_fsm/fixture.h"
+#include "tests/unit/raft_fsm/links.h"
 
 #define WORKER 90u
 
@@ -251,6 +251,37 @@ TEST(a_replaced_follower_never_runs_and_completes_with_its_successor)
     run(3);
     assert_int_equal(fx_state(new, 1), KTH_JOB_COMPLETED);
     run(2);
+}
+
+/* Moves the versions 1, 3 and 5 of one key, each with a dependent that runs in any case. */
+static void move_versions(void)
+{
+    for (uint64_t n = 1; n <= 5; n += 2) {
+        LINKS_ADD(old, n, .key = 1, .replaces = true);
+        LINKS_ADD(old, n + 1, .after = {n}, .if_failed = JOB_AFTER_RUN);
+    }
+    move("531246");
+}
+
+static void expect_oldest_dependent_first(void)
+{
+    for (uint64_t n = 2; n <= 6; n += 2) {
+        (void)fx_claim_one(new, WORKER, n);
+    }
+}
+
+TEST(the_dependents_of_replaced_jobs_start_oldest_first_after_a_completion)
+{
+    move_versions();
+    run(5);
+    expect_oldest_dependent_first();
+}
+
+TEST(the_dependents_of_replaced_jobs_start_oldest_first_after_a_discard)
+{
+    move_versions();
+    discard(new, 5);
+    expect_oldest_dependent_first();
 }
 
 TEST(a_replaced_follower_is_cancelled_if_its_successor_was_removed)
