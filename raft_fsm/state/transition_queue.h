@@ -38,6 +38,12 @@ void transition_queue_close(struct fsm *fsm, uint32_t slot, uint32_t span_ms);
 /* Returns true if no job may move into the queue at @slot, which may be SLOT_NONE. */
 bool queue_is_closed(const struct fsm *fsm, uint32_t slot);
 
+/* Records for a minute that a purge selects the queue's scheduled jobs up to the order stamp @cutoff. */
+void transition_queue_mark_purge(struct fsm *fsm, uint32_t slot, uint64_t cutoff);
+
+/* Returns true if such a purge has yet to remove the scheduled @job. */
+bool queue_purge_selects(const struct fsm *fsm, const struct job *job);
+
 /* Deletes an empty or expired queue. */
 void transition_queue_remove(struct fsm *fsm, uint32_t slot);
 

@@ -130,6 +130,8 @@ struct model_queue {
     uint64_t served;
     uint64_t ungrouped_turn;
     uint64_t closed_until_ms;
+    uint64_t purge_cutoff; /* A purge selects the scheduled jobs up to it, until the next time. */
+    uint64_t purge_until_ms;
     uint64_t throttled_until_ms; /* 0 once a tick or a resume has ended the throttle. */
     unsigned scarce_starts;      /* Consecutive starts that found the rate scarce. */
     uint64_t expiry_ms;          /* When the queue may expire if it stays idle; 0 if unknown. */

@@ -245,16 +245,26 @@ static void settle_dependency(struct model *model, const struct turn *turn)
     }
 }
 
+static bool is_being_purged(const struct model *model, const struct model_job *job)
+{
+    const struct model_queue *queue = model_queue_find(model, model_slice(job->view.queue));
+    return job->view.state == KTH_JOB_SCHEDULED && job->order <= queue->purge_cutoff &&
+           model->lease_ms < queue->purge_until_ms;
+}
+
 static void settle(struct model *model, const struct turn *turn)
 {
-    if (turn->edge == EDGE_FOLLOWER) {
-        struct model_job *restart = model_restart_of(model, turn->upstream);
-        model_follow_settle(model, restart != NULL ? restart : turn->job);
-    } else if (turn->edge == EDGE_SUPERSEDED) {
-        model_follow_settle(model, turn->job);
+    const enum verdict verdict = verdict_of(turn->upstream);
+    struct model_job *restart =
+        turn->edge == EDGE_FOLLOWER ? model_restart_of(model, turn->upstream) : NULL;
+    struct model_job *job = restart != NULL ? restart : turn->job;
+    if ((verdict == VERDICT_FAILED || verdict == VERDICT_GONE) && is_being_purged(model, job)) {
+        model_cancel(model, job);
+    } else if (turn->edge == EDGE_FOLLOWER || turn->edge == EDGE_SUPERSEDED) {
+        model_follow_settle(model, job);
     } else if (turn->edge != EDGE_STOPPED) {
         settle_dependency(model, turn);
-    } else if (verdict_of(turn->upstream) == VERDICT_GONE) {
+    } else if (verdict == VERDICT_GONE) {
         turn->job->link = model_link_to(NULL, turn->job->link.kind);
     } else {
         model_retry_job(model, turn->job, false, true);

@@ -3,6 +3,7 @@
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_follow.h"
+#include "raft_fsm/state/transition_queue.h"
 
 /* The outcome of an upstream job, as its dependents see it. */
 enum verdict { VERDICT_NONE, VERDICT_DONE, VERDICT_FAILED, VERDICT_GONE };
@@ -277,10 +278,12 @@ static void process_next_dependent(struct fsm *fsm, uint32_t group)
     uint32_t edge = waiting->list[list].first;
     uint32_t next = dependency_edge_at(&fsm->dependencies, edge)->dependent;
     enum verdict verdict = verdict_of(fsm, job_at(&fsm->jobs, upstream));
-    if (list == DEPENDENTS_FOLLOWERS) {
-        uint32_t restart = follow_restart_of(fsm, upstream);
-        follow_settle(fsm, restart != SLOT_NONE ? restart : next, upstream);
-    } else if (list == DEPENDENTS_SUPERSEDED) {
+    uint32_t restart = list == DEPENDENTS_FOLLOWERS ? follow_restart_of(fsm, upstream) : SLOT_NONE;
+    if (restart != SLOT_NONE) next = restart;
+    if (verdict >= VERDICT_FAILED && list < DEPENDENTS_STOPPED &&
+        queue_purge_selects(fsm, job_at(&fsm->jobs, next))) {
+        transition_cancel(fsm, next); /* The purge may have caused this failure. */
+    } else if (list == DEPENDENTS_FOLLOWERS || list == DEPENDENTS_SUPERSEDED) {
         follow_settle(fsm, next, upstream);
     } else if (list == DEPENDENTS_STOPPED) {
         settle_stopped(fsm, next, verdict);

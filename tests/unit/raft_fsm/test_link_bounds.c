@@ -104,6 +104,27 @@ TEST(one_retry_resumes_a_long_chain_in_bounded_commands)
     assert_int_equal(fx_state(fx, 2), KTH_JOB_AVAILABLE);
 }
 
+TEST(a_purge_starts_no_selected_job_behind_more_dependents_than_one_search_visits)
+{
+    struct fixture *fx = *state;
+    const struct command_change later = {
+        .id = fx_id(1), .mask = CHANGE_SCHEDULE, .schedule_at_ms = fx->wall_ms + (2 * HOUR)};
+    const struct command_queue_purge purge = {
+        .queue = slice_text("default"), .state = KTH_JOB_SCHEDULED, .limit = 1};
+    LINKS_ADD(fx, 1, .delay_ms = HOUR);
+    for (uint64_t n = OTHER; n < OTHER + (2 * LINK_SEARCH_MAX); n++) {
+        LINKS_ADD(fx, n, .queue = "other", .after = {1});
+    }
+    LINKS_ADD(fx, 2, .after = {1}, .if_failed = JOB_AFTER_RUN);
+    command_encode_change(fx_next(fx), &later);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    command_encode_queue_purge(fx_next(fx), &purge);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    fx_reload(fx);
+    settle(fx);
+    assert_int_equal(fx_state(fx, 2), KTH_JOB_CANCELLED);
+}
+
 TEST(a_batch_cancel_gives_up_many_stopped_members_over_several_commands)
 {
     struct fixture *fx = *state;

@@ -104,11 +104,11 @@
 
 /* A field can also enter a snapshot outside those lists, as a blob or at the end of a record. It then
  * changes where its struct ends. Decide whether dumps carry the field, and name it here. */
-#define DUMP_LAST_FIELDS(X)      \
-    X(job, result)               \
-    X(job_event, zero)           \
-    X(queue, throttled_until_ms) \
-    X(schedule, text)            \
+#define DUMP_LAST_FIELDS(X)  \
+    X(job, result)           \
+    X(job_event, zero)       \
+    X(queue, purge_until_ms) \
+    X(schedule, text)        \
     X(fsm_core, lead_end_ms)
 
 #endif
