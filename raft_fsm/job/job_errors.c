@@ -195,15 +195,19 @@ void job_errors_add_duplicate(struct job *job, struct cow *cow, uint64_t at_ms,
     job_errors_add(job, cow, at_ms, 0, slice_text(reason));
 }
 
-bool job_is_duplicate(const struct job *job, struct kth_id *holder_out)
+bool job_error_names_holder(struct slice reason, struct kth_id *holder_out)
 {
     char id[KTH_ID_TEXT_SIZE] = "";
-    if (job->state != KTH_JOB_CANCELLED || job->token != 0 || job->history_total != 1) return false;
-    const struct slice reason = job_errors_last(job).reason;
     if (reason.size != DUPLICATE_OF_BYTES + sizeof(id) - 1 ||
         memcmp(reason.data, DUPLICATE_OF, DUPLICATE_OF_BYTES) != 0) {
         return false;
     }
     memcpy(id, reason.data + DUPLICATE_OF_BYTES, sizeof(id) - 1);
     return kth_id_parse(id, holder_out);
+}
+
+bool job_is_duplicate(const struct job *job, struct kth_id *holder_out)
+{
+    if (job->state != KTH_JOB_CANCELLED || job->token != 0 || job->history_total != 1) return false;
+    return job_error_names_holder(job_errors_last(job).reason, holder_out);
 }

@@ -49,6 +49,9 @@ bool job_is_replaced(const struct job *job);
 void job_errors_add_duplicate(struct job *job, struct cow *cow, uint64_t at_ms,
                               const struct kth_id *holder);
 
+/* Returns true if @reason is such an error, and sets *@holder_out to the job that it names. */
+bool job_error_names_holder(struct slice reason, struct kth_id *holder_out);
+
 /* Returns true if @job was cancelled as a duplicate and has never been retried. Then sets
  * *@holder_out to the job that held the unique key. */
 bool job_is_duplicate(const struct job *job, struct kth_id *holder_out);

@@ -43,6 +43,11 @@ bool visibility_has_batch(const struct fsm_visibility *visible, const struct bat
 struct job_link visibility_of_link(const struct fsm_visibility *visible, const struct fsm *fsm,
                                    struct job_link link);
 
+/* Returns a job's error @reason, without the id of a holder in a queue on which the client has no
+ * permission. */
+struct slice visibility_of_error(const struct fsm_visibility *visible, const struct fsm *fsm,
+                                 struct slice reason);
+
 /* Like visibility_finds_queue(), with an inline fast path for unrestricted clients. */
 static inline bool visibility_has_queue(const struct fsm_visibility *visible, const struct fsm *fsm,
                                         uint32_t slot)

@@ -403,6 +403,56 @@ TEST(a_cause_and_the_dependents_show_links_only_on_request_and_name_only_visible
     }
 }
 
+/* Enqueues job @n with a call time, so that it is stored even as a duplicate. */
+static void enqueue_relayed(struct fixture *fx, uint64_t n)
+{
+    uint8_t called[8];
+    struct job_spec spec = fx_spec(n);
+    struct buffer options;
+    buffer_init(&options, 64);
+    put_u64(called, fx->wall_ms);
+    job_unique_put(&options,
+                   &(struct job_unique){.key = slice_text("k"), .until = KTH_UNIQUE_DONE});
+    job_option_put(&options, JOB_OPTION_CALLED_AT, slice_of(called, sizeof called));
+    spec.queue = slice_text("mail.in");
+    spec.options = buffer_slice(&options);
+    (void)fx_enqueue_spec(fx, &spec);
+    buffer_release(&options);
+}
+
+TEST(the_error_of_a_duplicate_names_only_a_visible_holder)
+{
+    static const uint16_t with_errors[] = {QUERY_JOB,        QUERY_JOB_ROW, QUERY_WAIT,
+                                           QUERY_EXPORT,     QUERY_SEARCH,  QUERY_ERRORS,
+                                           QUERY_ERROR_TYPES};
+    struct fixture *fx = *state;
+    const struct limited as = seer(COMMAND_VERB_INSPECT);
+    const struct query_search search = {
+        .queue = slice_text("mail.in"), .limit = 9, .state = KTH_JOB_CANCELLED};
+    const struct kth_id holder = fx_id(70);
+    const struct command_change move = {
+        .id = holder, .mask = CHANGE_QUEUE, .queue = slice_text("secret")};
+    char id[KTH_ID_TEXT_SIZE];
+    kth_id_format(&holder, id);
+    command_encode_level(fx_next(fx), &(struct command_level){FSM_LEVEL});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    enqueue_relayed(fx, 70);
+    enqueue_relayed(fx, 71);
+    (void)ask_for_one(fx_query(fx), QUERY_JOB, 71, search.queue);
+    assert_true(has(ask(fx, &as), id, strlen(id)));
+    command_encode_change(fx_next(fx), &move);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    for (size_t i = 0; i < sizeof with_errors / sizeof *with_errors; i++) {
+        if (i < 4) {
+            (void)ask_for_one(fx_query(fx), with_errors[i], 71, search.queue);
+        } else {
+            command_encode_search(fx_query(fx), with_errors[i], &search);
+        }
+        assert_true(has(ask(fx, NULL), id, strlen(id)));
+        assert_false(has(ask(fx, &as), id, strlen(id)));
+    }
+}
+
 TEST(totals_are_for_who_sees_all_queues)
 {
     struct fixture *fx = *state;
