@@ -109,6 +109,15 @@ class Applications(Observer):
             self.do_run(queue, "fail")
             self.observe()
 
+    def do_throttle(self, queue, scope):
+        for lease in self.do_claim(queue):
+            job = self.known.jobs[lease["id"]]
+            group = job.tag if job.group and scope == "group" else ""
+            self.leases.remove(lease)
+            self.throttles.add((lease["queue"], group))
+            self.call("POST", f"/v1/jobs/{lease['id']}/snooze",
+                      {"token": lease["token"], "delay_ms": HOUR_MS, "throttle": "group" if group else "queue"})
+
     def report(self, lease, outcome):
         """Ends an attempt, whose lease may have expired."""
         self.leases.remove(lease)

@@ -83,6 +83,8 @@ class Author:
             (2, "schedule" in uses, lambda: step("occurrence", f"o{len(self.steps)}")),
             (1, {"move", "ordered"} <= uses, lambda: step("move-group", cli=self.sometimes("cli", 0.5))),
             (0.3, {"outage", "ordered"} <= uses, lambda: step("outage", "plain")),
+            (2, {"outage", "ordered"} <= uses, lambda: step("throttle", self.served_queue(), scope=pick(("group", "group", "queue")))),
+            (2, {"outage", "ordered"} <= uses, lambda: step("end-throttles", cli=self.sometimes("cli", 0.5))),
         ]
 
     def sometimes(self, feature, share):

@@ -15,6 +15,7 @@ class Observer:
         self.known.is_promised = "upgrade" not in stage.plot
         self.named_jobs, self.named_batches, self.leases, self.inbox = {}, {}, [], []
         self.has_moved = False
+        self.throttles = set()  # pairs of a queue and a group, which is empty for the whole queue
         self.has_acted = False  # since the last look at the events
         self.first_timer_ends = None
         self.was_too_slow = False

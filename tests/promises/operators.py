@@ -124,6 +124,16 @@ class Operators(Observer):
         else:
             self.bulk("redrive", WAITING, queue="dead")
 
+    def do_end_throttles(self, cli=False):
+        for queue, group in sorted(self.throttles):
+            if cli:
+                self.cli(*(("group", "resume", queue, group) if group else ("queues", "resume", queue)))
+            elif group:  # A load may have dropped the queue.
+                self.succeeds("POST", f"/v1/queues/{queue}/groups/resume", {"group": group})
+            else:
+                self.succeeds("POST", f"/v1/queues/{queue}/resume")
+        self.throttles.clear()
+
     def do_move_group(self, cli=False):
         if self.has_moved and allow(Limit.MOVED_GROUP):
             return

@@ -28,6 +28,7 @@ class Player(Applications, Operators):
         """Follows the runbook until nothing changes, with workers that succeed. The delays end too."""
         for name in self.named_batches:
             self.do_close(name)
+        self.do_end_throttles(cli)
         self.observe()
         for _ in range(len(self.known.jobs) + 2):
             if not self.select((*UNFINISHED, "discarded")):
