@@ -2,6 +2,7 @@
  * a limited number of jobs, so the client repeats the command with a cursor. No job is handled
  * twice across those repeats. */
 #include "raft_fsm/apply/commands.h"
+#include "raft_fsm/state/link_search.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_follow.h"
 #include "raft_fsm/view/dead_scan.h"
@@ -22,6 +23,8 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
      * above order_max. Otherwise a retried job that fails again could be retried a second time. */
     struct dead_result result = {.order_max = dead->order_max};
     struct retry_report report = {};
+    uint32_t retried[KTH_DEAD_MAX];
+    uint32_t reported = 0;
     if (result.order_max == 0) result.order_max = fsm->core.order;
     scan.order_max = result.order_max;
     while (result.done < dead->limit) {
@@ -35,11 +38,16 @@ void apply_dead(struct fsm *fsm, const struct command *command, struct buffer *o
             }
             transition_retry(fsm, slot, dead->keep_attempts != 0,
                              fsm_has(fsm, FEATURE_KEPT_EXPIRY));
-            if (dead->reports) retry_report_add(fsm, slot, &report);
+            if (dead->reports) retried[reported++] = slot;
         } else {
             transition_remove(fsm, slot);
         }
         result.done++;
+    }
+    uint32_t steps_left = LINK_RESUME_STEPS_MAX;
+    for (uint32_t i = 0; i < reported; i++) {
+        retry_report_add(fsm, retried[i], &report);
+        report.resumed += link_count_resuming(fsm, retried[i], &steps_left);
     }
     uint8_t cursor[DEAD_CURSOR_BYTES];
     dead_scan_cursor(&scan, cursor);

@@ -210,7 +210,7 @@ enum kth_status dead_result_decode(struct slice body, struct dead_result *result
 
 /* What retries have done besides making jobs wait or run. A retry asks for it with `reports`. */
 struct retry_report {
-    uint32_t resumed; /* Stopped jobs whose direct cause was retried, and has not ended at once. */
+    uint32_t resumed; /* Stopped jobs whose direct cause was retried, and that do not stop again. */
     uint32_t stopped; /* Retried jobs that have stopped again. */
     uint32_t expired; /* Retried jobs that will not start, because their expiry has passed. */
 };

@@ -27,4 +27,12 @@ bool link_may_wait_for(const struct fsm *fsm, const struct kth_id *from, const s
  * level 11, only a direct dependency counts. */
 bool link_would_wait_for(const struct fsm *fsm, struct slice options, const struct kth_id *id);
 
+/* The steps that one command may spend in link_count_resuming(). */
+#define LINK_RESUME_STEPS_MAX 65536u
+
+/* Returns how many jobs the retried job in @slot resumes directly, without those that have expired or
+ * will stop again. A check takes a step from *@steps_left for each job and each dependency that it visits.
+ * Once no step is left, the remaining jobs count unchecked. */
+uint32_t link_count_resuming(const struct fsm *fsm, uint32_t slot, uint32_t *steps_left);
+
 #endif

@@ -7,6 +7,15 @@ static bool is_finished(const struct model_job *job)
     return job->view.state >= KTH_JOB_COMPLETED;
 }
 
+/* Returns true if a retry has made @job wait, or has completed it at once. */
+static bool is_repeated_retry(const struct model *model, const struct model_job *job)
+{
+    const struct kth_job_history *last = &job->view.history[job->view.history_count - 1];
+    if (job->view.state != KTH_JOB_COMPLETED) return last->event == KTH_EVENT_RETRIED;
+    return model->level >= 11 && last[-1].event == KTH_EVENT_RETRIED &&
+           last[-1].at_ms == last->at_ms;
+}
+
 void model_retry(struct model *model, const struct command_retry *retry, struct buffer *results)
 {
     struct model_job *job = model_find_any(model, &retry->id);
@@ -16,8 +25,7 @@ void model_retry(struct model *model, const struct command_retry *retry, struct 
     } else if (job->view.state == KTH_JOB_EXECUTING) {
         status = KTH_ERR_EXECUTING;
     } else if (job->view.state == KTH_JOB_COMPLETED || job->view.state == KTH_JOB_SCHEDULED) {
-        bool is_repeat = job->view.history[job->view.history_count - 1].event == KTH_EVENT_RETRIED;
-        if (!is_repeat) status = KTH_ERR_STATE;
+        if (!is_repeated_retry(model, job)) status = KTH_ERR_STATE;
     } else if (model->level >= 10 && model_is_replaced(job)) {
         status = KTH_ERR_STATE;
     } else if (model_retry_is_blocked(model, job)) {

@@ -1,6 +1,8 @@
 #include "raft_fsm/state/link_search.h"
 
+#include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/state/transition_batch.h"
+#include "raft_fsm/state/transition_dependency.h"
 
 static bool contains(const struct link_search *search, uint32_t slot)
 {
@@ -146,4 +148,68 @@ bool link_would_wait_for(const struct fsm *fsm, struct slice options, const stru
     reach_dependencies(fsm, &search, options);
     if (fsm_has(fsm, FEATURE_HAND_OVERS)) search_upstream(fsm, &search);
     return search.is_found;
+}
+
+/* --- Resumes --- */
+
+static void add_if_failed(const struct fsm *fsm, struct link_search *search,
+                          const struct kth_id *id)
+{
+    uint32_t slot = job_table_find(&fsm->jobs, id);
+    const struct job *job = slot == SLOT_NONE ? NULL : job_at(&fsm->jobs, slot);
+    if (job != NULL && job_has_failed(job) && !job_is_held(job)) add(search, slot);
+}
+
+/* Adds the failed dependencies that would stop @job after a resume. Returns the number of steps. */
+static uint32_t add_failed_dependencies(const struct fsm *fsm, struct link_search *search,
+                                        const struct job *job)
+{
+    struct job_after after;
+    if (!job_after_find(job_payload(job).options, &after) || after.failed != JOB_AFTER_CANCEL) {
+        return 0;
+    }
+    const uint64_t pending = transition_dependency_for_retry(fsm, job, true);
+    for (uint32_t place = 0; place < after.count; place++) {
+        const struct kth_id upstream = job_after_at(&after, place);
+        if ((pending >> place & 1) != 0) add_if_failed(fsm, search, &upstream);
+    }
+    return after.count;
+}
+
+/* Returns false if the stopped job in @slot has expired, or needs a failed job that will not resume. */
+static bool will_resume(const struct fsm *fsm, uint32_t slot, uint32_t *steps_left)
+{
+    struct link_search failed = {.slots = {slot}, .count = 1};
+    for (uint32_t i = 0; i<failed.count && * steps_left> 0; i++) {
+        const struct job *job = job_at(&fsm->jobs, failed.slots[i]);
+        struct job_link link = {.resumes = false};
+        (void)job_link_of(job, &link);
+        uint32_t steps =
+            1 + (link.kind == LINK_REPLACED ? 0 : add_failed_dependencies(fsm, &failed, job));
+        fsm_step(fsm, steps);
+        *steps_left -= steps < *steps_left ? steps : *steps_left;
+        if (!link.resumes || link.kind == LINK_BATCH || job_has_expired(job, fsm->core.wall_ms)) {
+            return false;
+        }
+        add_if_failed(fsm, &failed, &link.id);
+    }
+    return true;
+}
+
+uint32_t link_count_resuming(const struct fsm *fsm, uint32_t slot, uint32_t *steps_left)
+{
+    const struct dependency_table *graph = &fsm->dependencies;
+    const struct job *job = job_at(&fsm->jobs, slot);
+    uint32_t group = dependency_table_group(graph, slot);
+    if (group == SLOT_NONE || job_has_failed(job) ||
+        (!job_is_finished(job) && job_has_expired(job, fsm->core.wall_ms))) {
+        return 0;
+    }
+    uint32_t count = dependency_group_at(graph, group)->count[DEPENDENTS_STOPPED];
+    for (uint32_t edge = dependency_group_at(graph, group)->list[DEPENDENTS_STOPPED].first;
+         edge != SLOT_NONE && *steps_left > 0;
+         edge = slot_list_next(dependency_edge_links(graph), edge)) {
+        count -= !will_resume(fsm, dependency_edge_at(graph, edge)->dependent, steps_left);
+    }
+    return count;
 }
