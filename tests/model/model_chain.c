@@ -212,7 +212,9 @@ uint64_t model_chain_unfinished(const struct model *model, const struct model_jo
         struct kth_id id = job_after_at(&after, i);
         const struct model_job *upstream = model_find_any(model, &id);
         if (upstream == NULL || upstream->view.inserted_at_ms > job->view.inserted_at_ms) continue;
-        bool counts_failure = is_strict && verdict_of(upstream) == VERDICT_FAILED;
+        bool was_overridden = model_is_stopped(job) && (job->waits >> i & 1) == 0;
+        bool counts_failure =
+            is_strict && !was_overridden && verdict_of(upstream) == VERDICT_FAILED;
         if (verdict_of(upstream) == VERDICT_NONE || counts_failure) unfinished |= (uint64_t)1 << i;
         bool unblocks = verdict_of(upstream) == VERDICT_DONE || after.failed == JOB_AFTER_RUN;
         if (model->level >= 8 && unblocks && is_releasing(model, upstream)) {

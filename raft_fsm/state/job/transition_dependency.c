@@ -87,6 +87,8 @@ uint64_t transition_dependency_for_retry(const struct fsm *fsm, const struct job
     struct job_after after;
     uint64_t pending = 0;
     if (!job_after_find(job_payload(job).options, &after)) return 0;
+    /* A stopped job no longer lists a failed dependency that an earlier retry has overridden. */
+    const uint64_t needed = job_is_stopped(job) ? job->waits_for : UINT64_MAX;
     for (uint32_t i = 0; i < after.count; i++) {
         struct kth_id id = job_after_at(&after, i);
         uint32_t slot = job_table_find(&fsm->jobs, &id);
@@ -96,8 +98,8 @@ uint64_t transition_dependency_for_retry(const struct fsm *fsm, const struct job
          * keeps the enqueue time, but not the seq. */
         if (upstream->seq > job->seq && upstream->inserted_ms > job->inserted_ms) continue;
         enum verdict verdict = verdict_of(fsm, upstream);
-        if (verdict == VERDICT_NONE || (verdict == VERDICT_FAILED && is_strict) ||
-            is_releasing(fsm, slot, after.failed)) {
+        bool counts_failure = verdict == VERDICT_FAILED && is_strict && (needed >> i & 1) != 0;
+        if (verdict == VERDICT_NONE || counts_failure || is_releasing(fsm, slot, after.failed)) {
             pending |= (uint64_t)1 << i;
         }
     }
