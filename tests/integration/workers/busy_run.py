@@ -64,6 +64,10 @@ class BusyRun(BacklogRun):
         async def has_drained() -> bool:
             return not await self.fault_of_counts({"executing": step[1]})
 
+        async def slow_runs_alone() -> bool:
+            """The next claim can overtake the release of a prefetched job, so earlier jobs may be waiting for the slot."""
+            return await self.has_started() and not await self.fault_of_counts({"available": math.inf, "executing": 1})
+
         async def is_polling() -> bool:
             return proxy.audit.is_polling
 
@@ -85,6 +89,9 @@ class BusyRun(BacklogRun):
             case ["drains to", count]:
                 if not await within(PATIENCE, has_drained):
                     raise AssertionError(await self.fault_of_counts({"executing": count}))
+            case "slow runs alone":
+                if not await within(PATIENCE, slow_runs_alone):
+                    raise AssertionError(f"the slow job does not run alone: {await self.counts()}")
             case "polls":
                 if not await within(PATIENCE, is_polling):
                     raise AssertionError("the idle worker sends no long poll")
