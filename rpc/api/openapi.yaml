@@ -791,6 +791,9 @@ paths:
       description: |
         The jobs are enqueued in order, as if each one had been sent to `POST /v1/jobs`. A job without an `id` gets an id derived from
         the `Idempotency-Key` and its position.
+
+        After a failover or a rejected job, a job can overtake one with a different `member`. It never overtakes a dependency, or a job
+        with the same ordered group or unique key.
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/Timeout'}

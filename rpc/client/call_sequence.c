@@ -80,6 +80,24 @@ static bool is_action(const struct call_order *order)
     return order->group != 0 || order->wave != 0;
 }
 
+/* Returns true if the jobs of a bulk command may only be stored after those of @earlier. */
+static bool follows(const struct call_order *order, const struct call_order *earlier)
+{
+    return order->has_dependencies || call_jobs_keys_overlap(&order->keys, &earlier->keys);
+}
+
+bool call_sequence_is_independent(const struct call_sequence *sequence, struct call *call)
+{
+    const struct ring *calls = &sequence->calls;
+    if (ring_is_empty(calls)) return true;
+    bool is_independent = call_jobs_read_keys(call);
+    for (struct ring *at = calls->next; is_independent && at != calls; at = at->next) {
+        is_independent = !follows(&call->order, &call_at(at)->order);
+    }
+    buffer_release(&call->order.keys);
+    return is_independent;
+}
+
 static bool must_wait(const struct call_order *order)
 {
     for (struct ring *at = order->link.previous; at != &order->sequence->calls; at = at->previous) {
@@ -90,8 +108,7 @@ static bool must_wait(const struct call_order *order)
             continue;
         }
         /* No bulk command passes a held one, so that without faults all jobs keep their order. */
-        if (!earlier->is_admitted || order->has_dependencies) return true;
-        if (call_jobs_keys_overlap(&order->keys, &earlier->keys)) return true;
+        if (!earlier->is_admitted || follows(order, earlier)) return true;
     }
     return false;
 }

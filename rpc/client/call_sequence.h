@@ -44,6 +44,10 @@ void call_sequence_release(struct call_sequence *sequence); /* No call may be op
  * that its `done` callback submits again keeps its position. Needs no lock. */
 void call_sequence_add(struct call_sequence *sequence, struct call *call);
 
+/* Returns true if the bulk command of @call, which is not submitted yet, would wait for no open call
+ * of @sequence. Returns false if memory runs out. */
+bool call_sequence_is_independent(const struct call_sequence *sequence, struct call *call);
+
 /* Works like call_sequence_add() for an encoded command on one existing job. The command waits
  * for the earlier ones of the same ordered group or of a lower wave (see action_plan.h). A caller
  * that withdraws such a call must withdraw all calls of the sequence. */

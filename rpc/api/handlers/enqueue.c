@@ -1,5 +1,7 @@
 /* enqueue.c - POST /v1/jobs for a single job, and POST /v1/jobs/enqueue for several. */
 #include "raft_fsm/command/command.h"
+#include "raft_fsm/command/job_options.h"
+#include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/command/result.h"
 #include "rpc/api/bulk/job_rows.h"
 #include "rpc/api/parse/new_job.h"
@@ -41,6 +43,15 @@ static void on_result(struct api_request *request)
     api_respond(request, item.status == KTH_OK ? 201 : 200);
 }
 
+/* Returns true if a full queue can accept @spec after it has rejected an earlier job of the same
+ * ordered group. The call sequence prevents that only between commands. */
+static bool may_overtake(const struct job_spec *spec)
+{
+    struct job_unique unique;
+    return job_options_are_ordered(spec->options) && job_unique_find(spec->options, &unique) &&
+           unique.replace != 0;
+}
+
 static void encode_job(struct job_row *row, struct buffer *to, struct field_error *fault)
 {
     struct buffer memory;
@@ -61,6 +72,7 @@ static void encode_job(struct job_row *row, struct buffer *to, struct field_erro
             command_encode_enqueue(to, &job.spec, 1);
         } else {
             command_encode_batch_add(to, &job.member_lease, &job.spec, 1);
+            row->starts_command = may_overtake(&job.spec);
         }
     }
     buffer_release(&memory);

@@ -1,5 +1,6 @@
 """Tests that each row of a bulk enqueue or completion has the result of its single request."""
 import json
+import re
 import uuid
 
 from api import LINES, ApiTest, get, post, send, store
@@ -7,6 +8,10 @@ from api import LINES, ApiTest, get, post, send, store
 
 def outcomes(rows):
     return [row["type"].rpartition(":")[2] if "status" in row else row.get("outcome", row["state"]) for row in rows]
+
+
+def log_entries():
+    return int(re.search(rb"(?m)^kathikon_log_last_index (\d+)", get("/metrics").raw)[1])
 
 
 class BulkRowsTest(ApiTest):
@@ -33,6 +38,37 @@ class BulkRowsTest(ApiTest):
         jobs = [self.job(), self.job(batch=batch, **lease), self.job(batch=batch), self.job()]
         rows = self.good(post("/v1/jobs/enqueue", {"jobs": jobs}), 207)["jobs"]
         self.assertEqual(outcomes(rows), ["new", "new", "state", "new"])
+
+    def running_members(self, count):
+        """Returns, for each of `count` running members, the keys that add a job to the member's own closed batch."""
+        batches = {}
+        for _ in range(count):
+            batch = self.good(post("/v1/batches", {}), 201)["id"]
+            batches[self.make(batch=batch)] = batch
+            self.good(post(f"/v1/batches/{batch}/close"))
+        return [{"batch": batches[job["id"]], "member": job["id"], "member_token": job["token"]} for job in self.claim(count=count)]
+
+    def enqueue_in_few_entries(self, jobs, status):
+        """Returns the outcomes of a bulk enqueue, whose stored jobs must be claimed in the order of their rows."""
+        before = log_entries()
+        rows = self.good(post("/v1/jobs/enqueue", {"jobs": jobs}), status)["jobs"]
+        self.assertLess(log_entries() - before, 30)
+        stored, claimed = [row["id"] for row in rows if "status" not in row], []
+        while more := self.claim(count=1000):
+            claimed += [job["id"] for job in more]
+        self.assertEqual(claimed, stored[:1] if jobs[0].get("group_ordered") else stored)
+        return outcomes(rows)
+
+    def test_the_rows_of_one_member_share_log_entries(self):
+        [member] = self.running_members(1)
+        jobs = [self.job(**member, group="g", group_ordered=True) for _ in range(300)]
+        self.assertEqual(self.enqueue_in_few_entries(jobs, 200), ["new"] * 300)
+
+    def test_the_rows_of_several_members_share_log_entries_and_a_stale_lease_fails_only_its_own(self):
+        first, second, stale = self.running_members(3)
+        stale["member_token"] += "0"
+        jobs = [self.job(**keys, unique_key=uuid.uuid4().hex) for keys in (first, stale, second, second, {}) * 100]
+        self.assertEqual(self.enqueue_in_few_entries(jobs, 207), ["new", "state", "new", "new", "new"] * 100)
 
     def test_a_members_row_does_not_overtake_a_rejected_job_of_its_ordered_group(self):
         batch = self.good(post("/v1/batches", {}), 201)["id"]

@@ -455,7 +455,7 @@ class BacklogRun(Run):
 
 
 class GrowingBatchRun(Run):
-    """A row whose job adds members to its own batch."""
+    """A row whose jobs add members to their own batch."""
 
     async def insertion_times(self) -> set[int]:
         """Returns the times of the log entries that added the members. All commands of an entry have the same time."""
@@ -469,12 +469,13 @@ class GrowingBatchRun(Run):
 
     async def fault_of_rest(self, proxy: Proxy, worker: subprocess.Popen[bytes]) -> str:
         added, entries = self.row["adds"], len(await self.insertion_times())
-        requests = math.ceil(added / BULK_JOBS)
-        if len(proxy.enqueues) != requests or entries > requests:
+        requests = len(proxy.enqueues) if self.row.get("singly") else math.ceil(added / BULK_JOBS)
+        spare = requests if self.row.get("singly") else 0  # The node may read the commands of a shared request in two parts.
+        if len(proxy.enqueues) != requests or entries > requests + spare:
             return f"{added} members took {len(proxy.enqueues)} requests and {entries} log entries"
         batch = await self.node.call("GET", f"/v1/batches/{self.batch['batch']}")
         waiting = (await self.node.call("GET", f"/v1/queues/{self.queue}-2"))["counts"]["available"]
-        if (batch["members"], batch["completed"], waiting) != (added + 1, 1, added):
+        if (batch["members"], batch["completed"], waiting) != (added + len(self.jobs), len(self.jobs), added):
             return f"{waiting} jobs are waiting, and the batch is {batch}"
         return await super().fault_of_rest(proxy, worker)
 

@@ -49,6 +49,14 @@ class CollisionsTest(ApiTest):
             self.ask(team, "POST", f"/v1/batches/{inner}/close")
             self.assertEqual(self.stored(first["job_id"])["batch"], stored)
 
+    def test_a_members_row_does_not_overtake_the_rows_of_a_rejected_command(self):
+        ordered = {"worker": "w", "queue": "collide.mail", "group": uuid.uuid4().hex, "group_ordered": True}
+        lease = {"member": uuid.uuid4().hex, "member_token": "1"}
+        first = {**ordered, "id": uuid.uuid4().hex, "unique_key": ordered["group"]}
+        jobs = [{"worker": "w", "queue": "collide.shop"}, first, {**first, **lease, "id": uuid.uuid4().hex}]
+        rows = self.ask("mail", "POST", "/v1/jobs/enqueue", {"jobs": jobs})["jobs"]
+        self.assertEqual([row.get("status") or row["outcome"] for row in rows], [403, "new", 409])
+
     def test_a_bulk_enqueue_has_stored_ids_and_rejects_only_forbidden_rows(self):
         taken = self.ask("shop", "POST", "/v1/jobs", {"worker": "w", "queue": "collide.shop"})["id"]
         forbidden = (0, 17, 18, 39)

@@ -9,7 +9,7 @@ limits = %{
 
 names =
   ~w(ok odd hang hog slow wait program limited crash bad-hook bad-backoff bad-error exit tidy snooze-past snooze-far
-           retry-past retry-far not-json large too-large occurrence fill grow grow-many fan-out checkpoint progress steps caused
+           retry-past retry-far not-json large too-large occurrence fill grow grow-many grow-wide fan-out checkpoint progress steps caused
            step-not-json step-too-large step-late cross doomed doomed-now doomed-late
            step-loop step-handled step-wrapped refund again late-limited child-error late replace nothing collect overdue
            step-ignored step-cut step-unread hook-skips hook-snoozes hook-retries hook-discards hook-fails throttles counted)a
@@ -74,6 +74,12 @@ defmodule Handlers do
   def perform(:"grow-many", job) do
     options = [queue: System.fetch_env!("QUEUE") <> "-2", batch: Kathikon.batch_of(job)]
     Kathikon.insert_all(for _ <- 1..2000, do: Kathikon.Job.build(:ok, %{}, options))
+  end
+
+  def perform(:"grow-wide", job) do
+    options = [queue: System.fetch_env!("QUEUE") <> "-2", batch: Kathikon.batch_of(job)]
+    add = fn _ -> {:ok, _} = Kathikon.insert(Kathikon.Job.build(:ok, %{}, options)) end
+    Stream.run(Task.async_stream(1..20, add, max_concurrency: 20, timeout: :infinity))
   end
 
   def perform(:fill, job) do

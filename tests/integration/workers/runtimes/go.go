@@ -393,6 +393,23 @@ func main() {
 		made, err := client.EnqueueMany(ctx, jobs)
 		return made.New, err
 	})
+	handle("grow-wide", func(ctx context.Context, _ none) (any, error) {
+		results := make(chan error, 20)
+		for i := 0; i < cap(results); i++ {
+			go func() {
+				job := member(kathikon.Current(ctx).Batch)
+				job.Queue += "-2"
+				_, err := client.Enqueue(ctx, job)
+				results <- err
+			}()
+		}
+		for i := 0; i < cap(results); i++ {
+			if err := <-results; err != nil {
+				return nil, err
+			}
+		}
+		return nil, nil
+	})
 	handle("fan-out", func(ctx context.Context, _ none) (any, error) {
 		results := make(chan error, 20)
 		for i := 0; i < cap(results); i++ {
