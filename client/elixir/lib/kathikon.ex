@@ -109,7 +109,13 @@ defmodule Kathikon do
 
   @doc "Retries a failed or cancelled job immediately, and resumes the jobs that it has stopped."
   @spec retry(id(), keyword()) :: :ok | error()
-  def retry(job, opts \\ []), do: done(call(routed(opts, job), "POST", path(job) <> "/retry"))
+  def retry(job, opts \\ []), do: done(retry_counted(job, opts))
+
+  @doc "Works like `retry/2`, and returns the number of stopped jobs that the retry resumed directly."
+  @spec retry_counted(id(), keyword()) :: {:ok, non_neg_integer()} | error()
+  def retry_counted(job, opts \\ []) do
+    with {:ok, response} <- call(routed(opts, job), "POST", path(job) <> "/retry"), do: {:ok, response["resumed"] || 0}
+  end
 
   @doc "Deletes a finished job. Returns `:ok` even if the job does not exist."
   @spec delete(id(), keyword()) :: :ok | error()

@@ -86,6 +86,13 @@ defmodule InsertTest do
     assert {:error, %Error{reason: :not_found, status: 404}} = Kathikon.fetch(job)
   end
 
+  test "a retry counts the jobs that it resumes" do
+    {:ok, job} = Kathikon.insert(MyWorker, %{}, queue: :resumes)
+    {:ok, _} = Kathikon.insert(MyWorker, %{}, queue: :resumes, after: [job.id])
+    assert :ok = Kathikon.cancel(job)
+    assert [{:ok, 1}, {:ok, 0}] = [Kathikon.retry_counted(job), Kathikon.retry_counted(job)]
+  end
+
   test "a batch that fails in the making is cancelled, and a schedule is stored" do
     fill = fn batch -> Kathikon.insert(MyWorker, %{}, batch: batch, queue: :batch) end
     assert {:ok, batch} = Kathikon.batch([note: "night"], fill)

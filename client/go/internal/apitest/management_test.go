@@ -27,3 +27,8 @@ func TestASelectionIsReusableAndItsChangesAreRecorded(t *testing.T) {
 	must(mail.CancelAll(context.Background()))
 	expect(t, "[POST /v1/jobs/cancel]", recorder.Calls()[2:])
 }
+
+func TestARetryCountsTheJobsThatItResumes(t *testing.T) {
+	there := serve(t, says(200, "application/json", `{"id":"7","state":"available","resumed":2}`))
+	expect(t, "2", must(clientOf(t, kathikon.Config{URL: there.URL}).RetryCounted(soon(t), "7")))
+}
