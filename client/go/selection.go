@@ -144,7 +144,7 @@ func (s Selection) Each(ctx context.Context, visit func(*Info) error) error {
 
 // Count returns the number of jobs. The cluster scans them, so prefer [Client.Queue] for a whole queue.
 func (s Selection) Count(ctx context.Context) (int, error) {
-	total, err := s.run(ctx, "cancel", jobStates, fields{"dry": true})
+	total, err := s.run(ctx, "retry", jobStates, fields{"dry": true}) // a dry cancel would also scan for stopped jobs
 	return total.Done, err
 }
 

@@ -70,7 +70,7 @@ defmodule Kathikon.Recorder do
     {:ok, Map.take(state(recorder).batches[batch["id"]], ["id", "state", "job_id"])}
   end
 
-  defp respond(_, "POST", "/v1/jobs/cancel", %{dry: true}),
+  defp respond(_, "POST", "/v1/jobs/retry", %{dry: true}),
     do: raise("counting jobs needs a real response; use Kathikon.Testing.node/1")
 
   defp respond(recorder, method, path, body) do

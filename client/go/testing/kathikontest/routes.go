@@ -68,10 +68,10 @@ func (r *Recorder) respond(request *http.Request) (object, error) {
 	return object{}, nil
 }
 
-// isCount reports whether a request counts jobs, which is the dry run of a cancel.
+// isCount reports whether a request counts jobs, which is the dry run of a retry.
 func isCount(call string, source io.Reader) bool {
 	var body struct{ Dry bool }
-	return call == "POST /v1/jobs/cancel" && source != nil && json.NewDecoder(source).Decode(&body) == nil && body.Dry
+	return call == "POST /v1/jobs/retry" && source != nil && json.NewDecoder(source).Decode(&body) == nil && body.Dry
 }
 
 func firstAttempt() kathikon.Info { return kathikon.Info{Queue: "default", Attempt: 1, MaxAttempts: 1} }

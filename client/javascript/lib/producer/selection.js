@@ -50,7 +50,7 @@ export class Selection {
 
   async count(...extra) {
     checkNoArguments("count", extra);
-    return (await this._run("cancel", this.states || allStates, {dry: true})).done;
+    return (await this._run("retry", this.states || allStates, {dry: true})).done; // a dry cancel would also scan for stopped jobs
   }
 
   async cancelAll(...extra) {

@@ -72,7 +72,7 @@ class Selection:
 
     def count(self) -> int:
         """Return the number of jobs. The cluster scans them, so prefer `Client.queue()` for a whole queue."""
-        return self._run("cancel", self._states or STATES, dry=True).done
+        return self._run("retry", self._states or STATES, dry=True).done  # a dry cancel would also scan for stopped jobs
 
     def cancel_all(self) -> BulkResult:
         """Cancel the waiting jobs, give up the stopped jobs, and ask the running jobs to stop."""

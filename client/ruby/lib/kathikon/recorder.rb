@@ -124,7 +124,7 @@ module Kathikon
 
       # Records a request and returns a fake response. Internal to the client.
       def call(method, path, body, key = nil)
-        is_read = method == "GET" || ([path, body] in ["/v1/jobs/cancel", { dry: true }])
+        is_read = method == "GET" || ([path, body] in ["/v1/jobs/retry", { dry: true }])
         raise "#{method} #{path} needs a real response; use Kathikon::Testing.node" if is_read || path == "/v1/jobs/claim"
         body = JSON.parse(Kathikon.to_json(body))
         return { "id" => body["id"], "state" => "available", "outcome" => add(body, {}) } if path == "/v1/jobs"

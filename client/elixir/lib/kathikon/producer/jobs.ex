@@ -70,7 +70,10 @@ defmodule Kathikon.Jobs do
 
   @doc "Returns the number of jobs. The cluster scans them, so prefer `Kathikon.Admin.queue/2` for a whole queue."
   @spec count(keyword()) :: {:ok, non_neg_integer()} | Kathikon.error()
-  def count(opts \\ []), do: with({:ok, total} <- run(opts, :cancel, @states, %{dry: true}), do: {:ok, total.done})
+  def count(opts \\ []) do
+    # A dry cancel would also scan for stopped jobs.
+    with {:ok, total} <- run(opts, :retry, @states, %{dry: true}), do: {:ok, total.done}
+  end
 
   @doc "Cancels the waiting jobs, and asks the running jobs to stop."
   @spec cancel_all(keyword()) :: {:ok, bulk_result()} | Kathikon.error()

@@ -47,7 +47,10 @@ module Kathikon
     def full(&block) = block ? list({ whole: true }, &block) : enum_for(:full)
 
     # Returns the number of jobs. The cluster scans them, so prefer Client#queue for a whole queue.
-    def count(*item) = block_given? || !item.empty? ? super : run(:cancel, @states || STATES, dry: true).done
+    def count(*item)
+      return super if block_given? || !item.empty?
+      run(:retry, @states || STATES, dry: true).done # a dry cancel would also scan for stopped jobs
+    end
 
     # Cancels the waiting jobs, and asks the running jobs to stop.
     def cancel_all(&block) = run(:cancel, @states || [*WAITING, "executing"], request: true, &block)
