@@ -61,9 +61,10 @@ bool dead_scan_begin(struct dead_scan *scan, struct slice cursor)
 
 void dead_scan_seek(struct dead_scan *scan)
 {
-    const struct list_seek seek = {.links = scan->links, .is_passed = is_passed, .context = scan};
+    struct list_seek seek = {.links = scan->links, .is_passed = is_passed, .context = scan};
     if (scan->at != SLOT_NONE || scan->list == NULL) return;
     scan->at = list_seek(scan->fsm, scan->list, &seek);
+    fsm_step(scan->fsm, seek.steps);
 }
 
 void dead_scan_cursor(const struct dead_scan *scan, uint8_t to[DEAD_CURSOR_BYTES])

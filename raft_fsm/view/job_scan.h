@@ -34,8 +34,10 @@ struct job_scan_position {
 struct job_scan {
     const struct fsm *fsm;
     const struct query_search *query;
-    const struct batch *batch; /* If not NULL, only members of this batch match. */
-    bool is_query;             /* The scan is not part of a replicated command. */
+    const struct fsm_visibility *visible;
+    const struct query_select *select; /* If not NULL, its further conditions apply too. */
+    const struct batch *batch;         /* If not NULL, only members of this batch match. */
+    bool is_query;                     /* The scan is not part of a replicated command. */
     uint32_t queue;
     struct job_scan_position place;
     uint32_t at; /* The next job to visit. Valid while `open` is set. */
@@ -44,6 +46,7 @@ struct job_scan {
      * exist. */
     bool full;
     bool shows_args;            /* Set by the caller if it will call job_scan_args(). */
+    bool hides_contents;        /* Set by the caller. A text is then compared only with the id. */
     bool is_cut;                /* The page ends before a job whose args are not in memory. */
     struct job_payload payload; /* That of the current job, if the scan needs its args. */
     bool ended;                 /* The scan has reached the end. */
@@ -53,10 +56,13 @@ struct job_scan {
     uint8_t *squeezed;          /* Another such buffer, for text without its layout. */
 };
 
+/* Prepares a scan with a full budget, whose queue and position the caller sets. */
+void job_scan_init(struct job_scan *scan, const struct fsm *fsm, const struct query_search *query, const struct fsm_visibility *visible);
+
 /* Starts a scan. @query must outlive the scan. Returns KTH_ERR_INVALID for an invalid cursor, or
  * KTH_ERR_NOT_FOUND if the queue does not exist. */
 enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
-                               const struct query_search *query);
+                               const struct query_search *query, const struct fsm_visibility *visible);
 
 /* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. The scan
  * does not move past the job until the caller calls job_scan_advance(). Without that call, the next
@@ -71,17 +77,31 @@ void job_scan_advance_unanchored(struct job_scan *scan);
 /* Returns up to @size bytes of the current job's decompressed args, valid until the next call. */
 struct slice job_scan_args(struct job_scan *scan, size_t size);
 
+/* Returns true if @job meets the conditions besides the queue and the state, and makes it the current job.
+ * May set `is_cut` instead. */
+bool job_scan_matches(struct job_scan *scan, const struct job *job);
+
+/* Works alike, but keeps the current job, and assumes that a text matches unless the job @is_readable and
+ * its args are in memory. */
+bool job_scan_may_match(struct job_scan *scan, const struct job *job, bool is_readable);
+
+bool job_scan_has_budget(const struct job_scan *scan);
+void job_scan_charge_steps(struct job_scan *scan, uint32_t steps);
+
 /* Charges the cost of normalizing @reason to the scan's budget. */
 void job_scan_charge_error(struct job_scan *scan, struct slice reason);
 
 /* These functions set the scan's position from a cursor and encode the position as a cursor. Scans
- * over several queues or states use them (see member_scan.h). An empty @cursor means the start.
+ * over several queues or states use them (see select_scan.h). An empty @cursor means the start.
  * job_scan_seek() returns false if @cursor is invalid for @state. */
 bool job_scan_seek(struct job_scan *scan, uint8_t state, struct slice cursor);
 void job_scan_cursor(const struct job_scan *scan, uint8_t to[JOB_CURSOR_BYTES]);
 
 /* Ends the scan and appends its cursor to @out. The cursor is empty if no jobs are left. */
 void job_scan_end(struct job_scan *scan, struct buffer *out);
+
+/* Ends the scan without writing a cursor. */
+void job_scan_release(struct job_scan *scan);
 
 /* Writes the error result for a query of @type whose scan could not start. */
 void job_scan_reject(uint16_t type, enum kth_status status, struct buffer *out);

@@ -4,8 +4,7 @@
 /* The multiples of the golden ratio are spread evenly, however few of them are used. */
 #define GOLDEN_RATIO 0x9e3779b9u
 
-uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list,
-                   const struct list_seek *seek)
+uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list, struct list_seek *seek)
 {
     const struct job_table *jobs = &fsm->jobs;
     uint32_t found = SLOT_NONE;
@@ -21,7 +20,7 @@ uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list,
         found = is_closer ? slot : next;
         const struct slot_link *link = slot_link_at(seek->links, found);
         next = seek->is_reverse ? link->prev : link->next;
-        fsm_step(fsm, 2);
+        seek->steps += 2;
     }
     return found;
 }

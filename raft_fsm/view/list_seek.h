@@ -18,11 +18,11 @@ struct list_seek {
     /* Returns true if @job is in the list and has been scanned. A free slot has the state 0. */
     bool (*is_passed)(const void *context, const struct job *job);
     const void *context;
+    uint32_t steps; /* The search adds its steps. */
 };
 
 /* Returns the last scanned job in @list, or SLOT_NONE if there is none. Returns an earlier scanned
  * job if the search reaches its limit of steps. */
-uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list,
-                   const struct list_seek *seek);
+uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list, struct list_seek *seek);
 
 #endif

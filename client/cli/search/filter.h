@@ -4,14 +4,7 @@
 #define KTH_CLIENT_CLI_SEARCH_FILTER_H
 
 #include "client/cli/cli.h"
-#include "raft_fsm/command/queries/search_queries.h"
-
-/* Sets of job states. */
-#define STATE(name)     (1u << KTH_JOB_##name)
-#define STATES_WAITING  (STATE(SCHEDULED) | STATE(AVAILABLE) | STATE(RETRYABLE))
-#define STATES_FINISHED (STATE(COMPLETED) | STATE(CANCELLED) | STATE(DISCARDED))
-#define STATES_FAILED   (STATE(RETRYABLE) | STATE(DISCARDED))
-#define STATES_ALL      (STATES_WAITING | STATE(EXECUTING) | STATES_FINISHED)
+#include "raft_fsm/command/queries/select_queries.h"
 
 extern struct filter_flags {
     const char *queue;

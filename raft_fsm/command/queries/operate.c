@@ -17,6 +17,7 @@ static bool returns_jobs(uint16_t type)
     case QUERY_DEAD:
     case QUERY_SEARCH:
     case QUERY_FIND:
+    case QUERY_SELECT:
     case QUERY_MEMBERS:
     case QUERY_BEFORE:
     case QUERY_SCHEDULE:
@@ -27,7 +28,17 @@ static bool returns_jobs(uint16_t type)
     }
 }
 
-/* A text filter is never allowed, because even the number of matches reveals contents. */
+/* The scan compares a text only with the ids of hidden jobs, which is useless for other texts. */
+static bool operate_allows_select(const struct command *command)
+{
+    const struct query_select *query = &command->query_select;
+    const struct slice text = query->where.by.text;
+    if (text.size == 0) return command->accepts_hidden || query->rows > ROWS_NONE;
+    return command->accepts_hidden &&
+           (query->where.scope != SCOPE_QUEUE || select_text_may_be_id(text));
+}
+
+/* No text is compared with the contents, because even the number of matches reveals them. */
 static bool operate_allows(const struct command *command)
 {
     switch (command->type) {
@@ -50,6 +61,7 @@ static bool operate_allows(const struct command *command)
     case QUERY_ERROR_TYPES: return command->search.text.size == 0;
     case QUERY_SEARCH: return command->accepts_hidden && command->search.text.size == 0;
     case QUERY_FIND: return command->accepts_hidden && command->query_find.search.text.size == 0;
+    case QUERY_SELECT: return operate_allows_select(command);
     default: return command->accepts_hidden; /* See query_can_hide(). */
     }
 }

@@ -30,7 +30,7 @@ struct query_search {
     struct slice group; /* Filters by group key, unless empty. Version 4. */
     bool matches_label; /* Compare `worker` with a job's label, if it has one (job_label.h). */
     uint8_t version;    /* See TRACED_TABLE. */
-    /* The remaining members are used only by QUERY_FIND. */
+    /* The remaining members are used only by QUERY_FIND and QUERY_SELECT. */
     bool newest;      /* Return the newest jobs first. */
     bool broad_match; /* Ignore case, and search more fields for `text`. */
     bool deep;        /* Also search what attempts have stored, and ignore the layout of JSON. */
@@ -40,6 +40,9 @@ struct query_search {
     F(u32, limit), F(u8, state), F(u64, since_ms), F(u64, until_ms), F(slice16, queue), \
         F(slice16, cursor), F(slice16, worker), F(slice16, tag), F(slice16, text),      \
         F(slice16, error)
+
+/* Returns an error message if the task, tag, group, text or error is invalid, or NULL. */
+const char *search_conditions_error(const struct query_search *query);
 
 #define KTH_FIND_ARGS_MAX 200u /* A row includes at most this many bytes of args. */
 /* Search text is compared with job ids only if it has at least this many digits. */

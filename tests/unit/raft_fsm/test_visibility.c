@@ -155,6 +155,10 @@ static bool ask_for_one(struct buffer *to, uint16_t type, uint64_t n, struct sli
                                          &(struct query_queue_facts){.queue = name, .limit = 9});
         return true;
     case QUERY_FIND: command_encode_query_find(to, &find); return true;
+    case QUERY_SELECT:
+        command_encode_query_select(
+            to, &(struct query_select){.where = {.states = STATES_ALL, .by = search}, .limit = 9});
+        return true;
     case QUERY_PREVIEW: preview_deletion(to, name); return true;
     case QUERY_DEPENDENTS:
         command_encode_query_dependents(to, &(struct query_dependents){.queue = name});

@@ -14,7 +14,7 @@ ALLOWED = """COMMAND_CANCEL COMMAND_RETRY COMMAND_RERUN COMMAND_ACTIONS COMMAND_
     QUERY_DOWNSTREAM COMMAND_GROUP_RESUME
     QUERY_DEPENDENTS QUERY_EVENTS QUERY_USERS QUERY_CLUSTER QUERY_LOST_MEMBERS QUERY_VITALS QUERY_HISTORY QUERY_QUEUE_HISTORY QUERY_TASKS""".split()
 HIDING = """QUERY_JOB QUERY_JOB_ROW QUERY_WAIT QUERY_HOLDER QUERY_JOBS QUERY_DEAD QUERY_SEARCH QUERY_FIND QUERY_MEMBERS QUERY_BEFORE QUERY_SCHEDULE
-    QUERY_SCHEDULES QUERY_BATCH QUERY_BATCHES""".split()
+    QUERY_SCHEDULES QUERY_BATCH QUERY_BATCHES QUERY_SELECT""".split()
 DENIED = """COMMAND_ENQUEUE COMMAND_CLAIM COMMAND_COMPLETE COMMAND_FAIL COMMAND_SNOOZE COMMAND_RELEASE COMMAND_EXTEND COMMAND_HEARTBEAT COMMAND_PROGRESS
     COMMAND_CHECKPOINT COMMAND_SESSION_OPEN COMMAND_SESSION_END COMMAND_SESSION_WISH COMMAND_DELETE COMMAND_CHANGE COMMAND_QUEUE_DELETE
     COMMAND_QUEUE_PURGE COMMAND_QUEUE_ATTRIBUTES COMMAND_SCHEDULE_SET COMMAND_SCHEDULE_DELETE COMMAND_SCHEDULE_RUN COMMAND_BATCH_OPEN
@@ -63,6 +63,10 @@ def versions(name):
 def search(name, state, text=""):
     deep, session = (b"\2", bytes(16)) if name == "QUERY_FIND" else (b"", b"")
     return pack("<IB", 100, state) + deep + bytes(16) + session + texts(QUEUE, "", "", "", text, "")
+
+
+def select(scope, rows, text="", batch=bytes(16)):
+    return batch + pack("<BBBB3xBBI48x", scope, 0xfe, 0, rows, 1, 1, 100) + texts(QUEUE * (scope == 0), "", "", "", text, "", "", "")
 
 
 def queue_set(mask):
@@ -128,6 +132,7 @@ class ProtocolTest(PlantedTest):
             case "QUERY_DEAD": return [pack("<I16x", 100) + texts(where, "", "", "") for where in (QUEUE, "")]
             case "QUERY_JOBS": return [pack("<IHHB4x", 100, len(QUEUE), 0, state) + QUEUE.encode() for state in range(1, 8)]
             case _ if name in SEARCHES: return [search(name, state) for state in range(1, 8)]
+            case "QUERY_SELECT": return [select(scope, rows) for scope in (0, 1) for rows in range(4)] + [select(2, 1, "", one) for one in batches]
             case "QUERY_HOLDER": return [texts(self.key, where) for where in (QUEUE, "")]
             case "QUERY_GROUPS" | "QUERY_QUEUE_FACTS": return [pack("<I", 100) + texts(QUEUE, "", "")]
             case "QUERY_DEPENDENTS": return [queue, texts("")]
@@ -182,6 +187,9 @@ class ProtocolTest(PlantedTest):
             for name, version in ((name, version) for name in SEARCHES for version in versions(name)):
                 right, wrong = (send(encode(name, search(name, 7, text), version, name in HIDING)) for text in (MARKER, WRONG_GUESS))
                 self.assertEqual(right == wrong, token != OWNER, (name, version))
+            for scope in (0, 1):
+                right, wrong = (send(encode("QUERY_SELECT", select(scope, 3, text), 1, True))[1][:68] for text in (MARKER, WRONG_GUESS))
+                self.assertEqual(right == wrong, token != OWNER, scope)  # The counts end at byte 68, and the time follows.
 
     def test_a_producer_cannot_mark_a_job_as_hidden(self):
         _, response = self.connect(OWNER)(encode("COMMAND_ENQUEUE", new_job(os.urandom(16), pack("<BBH", 251, 0, 0)), 3))

@@ -62,6 +62,7 @@
     X(query_claimers)       \
     X(query_dependents)     \
     X(query_downstream)     \
+    X(query_select)         \
     X(query_usage)          \
     X(level)                \
     X(room)                 \
@@ -166,6 +167,7 @@
     X(result_claimers)     \
     X(result_dependents)   \
     X(result_downstream)   \
+    X(result_select)       \
     X(result_usage)        \
     X(result_opened)       \
     X(result_wish)         \

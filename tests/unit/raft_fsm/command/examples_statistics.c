@@ -67,6 +67,55 @@ void example_query_find(struct buffer *to)
     command_encode_query_find(to, &query);
 }
 
+void example_query_select(struct buffer *to)
+{
+    const struct query_select query = {
+        .where = {.scope = SCOPE_BATCH,
+                  .states = STATES_FAILED,
+                  .kind = KIND_ORDERED,
+                  .batch = example_id(0xB1),
+                  .moved_after = 77,
+                  .seq_max = 12,
+                  .error_text = slice_text("timeout"),
+                  .by = {.since_ms = search.since_ms,
+                         .until_ms = search.until_ms,
+                         .session = example_id(0x31),
+                         .queue = slice_text("mail"),
+                         .worker = slice_text("send"),
+                         .tag = slice_text("eu"),
+                         .group = slice_text("shop"),
+                         .text = slice_text("ada@"),
+                         .error = slice_text("timeout after # ms"),
+                         .matches_label = true,
+                         .deep = true}},
+        .rows = ROWS_FOUND,
+        .newest = true,
+        .limit = 100,
+        .cursor = slice_text("cur"),
+    };
+    command_encode_query_select(to, &query);
+}
+
+void example_result_select(struct buffer *to)
+{
+    struct buffer rows;
+    const struct kth_id dependent = example_id(0xA3);
+    buffer_init(&rows, 256);
+    selected_job_encode(&rows,
+                        &(struct selected_job){slice_text("record"), 78, true, example_id(0xA2),
+                                               slice_of(dependent.bytes, KTH_ID_BYTES)});
+    const struct select_result result = {.rows = buffer_slice(&rows),
+                                         .counts[KTH_JOB_DISCARDED] = 1,
+                                         .position = {80, 12, 1700000009000},
+                                         .hidden_queue = slice_text("pay"),
+                                         .splits_queue = true,
+                                         .cursor = slice_text("next")};
+    size_t begin = result_begin(to, QUERY_SELECT);
+    select_result_encode(to, &result);
+    result_end(to, begin);
+    buffer_release(&rows);
+}
+
 void example_query_history(struct buffer *to)
 {
     const struct query_history query = {.span_ms = 3600000, .name = slice_text("send")};
@@ -283,6 +332,8 @@ bool figures_result_read(uint16_t type, struct slice bytes)
     if (type == QUERY_CLAIMERS) return claimers_read(&body);
     if (type == QUERY_USAGE) return usage_result_decode(bytes, &usage) == KTH_OK;
     if (type == QUERY_DEPENDENTS) return dependents_result_decode(bytes, &dependents) == KTH_OK;
+    if (type == QUERY_SELECT)
+        return select_result_decode(bytes, &(struct select_result){}) == KTH_OK;
     if (type == QUERY_DOWNSTREAM) return downstream_read(&body);
     if (type == QUERY_TASKS) return tasks_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);

@@ -143,6 +143,7 @@ static bool decode_whole(struct slice result)
     case QUERY_CLAIMERS:
     case QUERY_DEPENDENTS:
     case QUERY_DOWNSTREAM:
+    case QUERY_SELECT:
     case QUERY_USAGE:
     case QUERY_ERRORS:
     case QUERY_TASKS:
