@@ -236,7 +236,7 @@ TEST(what_may_not_be_seen_is_answered_as_what_is_not_there)
         assert_false(slice_equal(ask(fx, &as), buffer_slice(&unknown)));
         asked++;
     }
-    assert_int_equal(asked, 28);
+    assert_int_equal(asked, 29);
     buffer_release(&unknown);
 }
 
