@@ -86,6 +86,9 @@ if [ "$code" -ne 0 ] && [ ${#failures[@]} -eq 0 ]; then
   failures=(make)
   echo "FAILED: the run stopped with exit code $code outside of a test; see the errors above"
 fi
+if [ "$code" -ne 0 ] && df -P "$work" | awk 'NR == 2 { exit $4 >= $2 / 10 }'; then
+  echo "NOTE: less than a tenth of the file system of ${TMPDIR:-/tmp} is free, so every test that spools a job fails"
+fi
 
 echo "${count[ok]} passed, ${#failures[@]} failed, $((count[skip] + count[reuse] + count[unstarted])) skipped"
 exit "$code"

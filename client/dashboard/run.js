@@ -64,7 +64,7 @@ export async function apply_to_rows(verb, rows, extra, remark = "") {
     remark: blocked ? ` ${many(blocked, "job still waits", "jobs still wait")} for a dependency.` : remark});
 }
 
-// Counts the jobs that an action would reach. Returns {total, given_up, until_ms}, where until_ms limits a filter to those jobs.
+// Counts the jobs that an action would reach. Returns {total, given_up, dependents, until_ms}, where until_ms limits a filter to those jobs.
 // on_step(jobs) receives each part of the total, and ends the count by returning false.
 export async function count_jobs(verb, where, extra = {}, on_step = () => true) {
   let step = {};
@@ -75,7 +75,7 @@ export async function count_jobs(verb, where, extra = {}, on_step = () => true) 
     total += step.done;
     given_up += step.given_up ?? 0;
   } while (on_step(step.done) && step.more);
-  return {total, given_up, until_ms: step.until_ms};
+  return {total, given_up, dependents: step.dependents_at_least ?? 0, until_ms: step.until_ms};
 }
 
 // Returns the missing permission that explains a run's rejections, or "". The node reports a forbidden job as not found.
@@ -112,10 +112,9 @@ function keep() {
   site.redraw();
 }
 
-function body_of({next, wheres, extra}) {
-  if (next) return {next};
-  return {where: {...wheres[0], state: undefined, states: wheres.map(({state}) => state)}, ...extra};
-}
+const merged = (wheres) => ({...wheres[0], state: undefined, states: wheres.map(({state}) => state)});
+
+const body_of = ({next, wheres, extra}) => (next ? {next} : {where: merged(wheres), ...extra});
 
 async function finish(mine) {
   const is_exact = await recount(mine);
@@ -203,6 +202,7 @@ export const sample = (jobs) => el("ul.plain", jobs.map((job) => el("li", {key: 
 export async function start_run(verb, wheres, extra = {}, warning = "") {
   let total = 0;
   let given_up = 0;
+  let dependents = 0;
   let counted = false;
   let first = null;
   let casualties = null; // The dependents of the sample jobs, if the action cancels them.
@@ -221,11 +221,9 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
       redraw();
       return !is_over;
     };
-    for (const where of filters) {
-      const found = await count_jobs(verb, where, extra, add);
-      given_up = Math.max(given_up, found.given_up); // Each waiting state counts the same stopped jobs.
-      limited.push(where.batch ? where : {...where, until_ms: Math.min(where.until_ms ?? Infinity, found.until_ms)});
-    }
+    const found = await count_jobs(verb, merged(filters), extra, add);
+    ({given_up, dependents} = found);
+    limited.push(...filters.map((where) => (where.batch ? where : {...where, until_ms: Math.min(where.until_ms ?? Infinity, found.until_ms)})));
     if (can_cancel) await sampled.catch(() => null);
     if (casualties && total > first.length) casualties.whole = false;
     counted = true;
@@ -257,6 +255,8 @@ export async function start_run(verb, wheres, extra = {}, warning = "") {
         sample(first),
         warning && el("p", warning),
         counted && casualties && casualties_warning(casualties),
+        can_cancel && counted && dependents > (casualties?.jobs.length ?? 0) &&
+          el("p", `At least ${many(dependents, "other job depends", "other jobs depend")} on the matching jobs.`),
         verb === "delete" && note(FREES_KEYS, filters[0].state !== "completed" && " Any jobs that wait for a retry of these jobs are cancelled."),
         verb === "cancel" && el("p", CANCELS_DEPENDENTS, " This number does not include them."),
         given_up > 0 && el("p", `This also gives up ${many(given_up, "stopped job")}, so that no retry resumes them.`),

@@ -5,7 +5,7 @@
 #include "raft_fsm/state/link_search.h"
 #include "raft_fsm/state/transition.h"
 #include "raft_fsm/state/transition_follow.h"
-#include "raft_fsm/view/dead_scan.h"
+#include "raft_fsm/view/scan/dead_scan.h"
 
 #define SCAN_MAX 5000u
 

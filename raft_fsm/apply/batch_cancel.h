@@ -3,7 +3,7 @@
 #ifndef KTH_RAFT_FSM_APPLY_BATCH_CANCEL_H
 #define KTH_RAFT_FSM_APPLY_BATCH_CANCEL_H
 
-#include "raft_fsm/view/member_scan.h"
+#include "raft_fsm/view/scan/member_scan.h"
 
 #define BATCH_CANCEL_CURSOR_MAX MEMBER_CURSOR_BYTES
 

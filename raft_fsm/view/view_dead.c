@@ -1,5 +1,5 @@
 /* view_dead.c - Lists the dead-letter set, page by page. */
-#include "raft_fsm/view/dead_scan.h"
+#include "raft_fsm/view/scan/dead_scan.h"
 #include "raft_fsm/view/view.h"
 
 #define SCAN_MAX 20000u

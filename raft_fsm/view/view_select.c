@@ -1,6 +1,6 @@
 /* view_select.c - Writes the rows of QUERY_SELECT. */
 #include "raft_fsm/command/job_rules.h"
-#include "raft_fsm/view/select_scan.h"
+#include "raft_fsm/view/scan/select_scan.h"
 #include "raft_fsm/view/view.h"
 #include "raft_fsm/view/visibility.h"
 

@@ -3465,6 +3465,8 @@ components:
         stopped: {type: integer, format: int64, description: The retried jobs that stopped again. They are not `done`}
         expired: {type: integer, format: int64,
           description: The jobs that a retry or a redrive does not run because they had expired. They are not `done`}
+        dependents_at_least: {type: integer, format: int64,
+          description: 'Only for a dry run: the visible jobs outside the selection that depend directly on its jobs. This number covers all responses so far'}
         detail: {type: string, description: The error message of the first rejected job}
         until_ms: {type: integer, format: int64,
           description: 'Only for a dry run. As `where.until_ms`, this excludes the jobs that change after the count'}

@@ -6,6 +6,7 @@
 #include "client/cli/output.h"
 #include "client/cli/search/bulk_command.h"
 #include "client/cli/users/permissions.h"
+#include "client/lib/bulk/bulk_action.h"
 
 static const char *target; /* The value of --to, or NULL. */
 
@@ -21,25 +22,10 @@ static bool is_forbidden(const struct cli *cli, const char *queue)
     return true;
 }
 
-static void count_expired(void *context, const struct kth_job *job, struct slice record)
-{
-    struct bulk_counts *counts = context;
-    (void)job;
-    (void)record;
-    counts->expired++;
-}
-
-static int report(const struct cli *cli, const char *queue, uint64_t moved)
+static int report(const struct cli *cli, const char *queue, const struct bulk_counts *counts)
 {
     struct kth_queue_info *info = NULL;
-    struct bulk_counts counts = {};
-    struct scan scan = {.client = cli->client,
-                        .filter.by.queue = slice_text(queue),
-                        .page_size = KTH_PAGE_MAX,
-                        .context = &counts,
-                        .take = count_expired};
-    enum kth_status status = scan_sweep(&scan, SWEEP_EXPIRED);
-    if (status == KTH_OK) status = kth_queue(cli->client, queue, &info);
+    enum kth_status status = kth_queue(cli->client, queue, &info);
     if (status != KTH_OK) return cli_failed(cli, queue, status);
     uint64_t left = 0;
     for (int state = KTH_JOB_SCHEDULED; state < KTH_JOB_COMPLETED; state++) {
@@ -54,28 +40,28 @@ static int report(const struct cli *cli, const char *queue, uint64_t moved)
     if (cli->json) {
         output_open();
         output_text("queue", queue);
-        output_number("moved", moved);
+        output_number("moved", counts->done);
         output_number("left", left);
-        output_number("expired", counts.expired);
+        output_number("expired", counts->expired);
         return output_close() ? CLI_OK : CLI_REFUSED;
     }
-    (void)printf("%s: %" PRIu64 " moved, %" PRIu64 " left", queue, moved, left);
-    bulk_counts_print(&counts);
+    (void)printf("%s: %" PRIu64 " moved, %" PRIu64 " left", queue, counts->done, left);
+    bulk_counts_print(counts);
     (void)putchar('\n');
     return CLI_OK;
 }
 
 static int redrive_run(struct cli *cli)
 {
-    uint64_t moved = 0;
+    struct bulk_counts counts = {};
     if (!cli_begin(cli)) return CLI_USAGE;
     const char *queue = cli->argv[0];
-    enum kth_status status = kth_queue_redrive(cli->client, queue, target, &moved);
-    if (status == KTH_OK) return report(cli, queue, moved);
-    if (moved > 0) {
+    enum kth_status status = client_redrive(cli->client, queue, target, &counts);
+    if (status == KTH_OK) return report(cli, queue, &counts);
+    if (counts.done > 0) {
         cli_message("%" PRIu64
                     " jobs were moved before the following error; repeat the command to continue",
-                    moved);
+                    counts.done);
     }
     if (status == KTH_ERR_REFUSED && is_forbidden(cli, queue)) return CLI_REFUSED;
     return cli_failed(cli, queue, status);

@@ -197,6 +197,11 @@ bool filter_may_match(const struct filter *filter, const struct kth_job *job)
     uint64_t at_ms = job_since_ms(job);
     if ((filter->states >> job->state & 1) == 0 || !job_may_match(by, job)) return false;
     if (at_ms < by->since_ms || (by->until_ms != 0 && at_ms >= by->until_ms)) return false;
+    return filter_matches_error(filter, job);
+}
+
+bool filter_matches_error(const struct filter *filter, const struct kth_job *job)
+{
     if (filter->same_error.size > 0 && !has_same_error(job, filter->same_error)) return false;
     if (filter->error.size == 0) return true;
     return job->error_count > 0 && contains_pattern(job_last_error(job), filter->error);
@@ -211,4 +216,26 @@ struct slice filter_text(const struct filter *filter)
         if (literal.size > longest.size) longest = literal;
     }
     return longest;
+}
+
+struct job_selection filter_selection(const struct filter *filter)
+{
+    struct job_selection where = {.scope =
+                                      filter->by.queue.size > 0 ? SCOPE_QUEUE : SCOPE_ALL_QUEUES,
+                                  .states = (uint8_t)filter->states,
+                                  .by = filter->by};
+    where.by.broad_match = true;
+    for (struct slice pattern = filter->error; pattern.size > 0;) {
+        const struct slice literal = next_literal(&pattern);
+        if (literal.size > where.error_text.size) where.error_text = literal;
+    }
+    return where;
+}
+
+void filter_warn_of_hidden(const struct filter *filter, struct slice queue)
+{
+    if (queue.size == 0) return;
+    cli_message("the text search %s the queues that you may not inspect, such as '%.*s'",
+                select_text_may_be_id(filter->by.text) ? "compared only ids in" : "skipped",
+                (int)queue.size, (const char *)queue.data);
 }

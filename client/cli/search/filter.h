@@ -58,6 +58,15 @@ bool filter_is_given(const struct cli *cli);
 bool filter_read(const struct cli *cli, unsigned states, unsigned allowed,
                  struct filter *filter_out);
 
+/* Returns the conditions that the cluster evaluates. */
+struct job_selection filter_selection(const struct filter *filter);
+
+/* Returns true if @job meets the other conditions, which concern its last error. */
+bool filter_matches_error(const struct filter *filter, const struct kth_job *job);
+
+/* Warns that a text was compared only with ids in @queue, unless its name is empty. */
+void filter_warn_of_hidden(const struct filter *filter, struct slice queue);
+
 /* Returns true if @job meets every condition, except for the text, which needs the full job. */
 bool filter_may_match(const struct filter *filter, const struct kth_job *job);
 

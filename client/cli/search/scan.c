@@ -52,10 +52,7 @@ static bool can_match_hidden(struct slice text)
 
 static bool matches(const struct scan *scan, const struct kth_job *job)
 {
-    const struct query_search times = {.since_ms = scan->filter.by.since_ms,
-                                       .until_ms = scan->sweep_until_ms};
     char id[KTH_ID_TEXT_SIZE];
-    if (scan->sweep != SWEEP_NONE && !bulk_sweep_takes(scan->sweep, &times, job)) return false;
     if (!filter_may_match(&scan->filter, job)) return false;
     if (!scan->is_hidden || scan->filter.by.text.size == 0) return true;
     kth_id_format(&job->id, id);
@@ -227,47 +224,6 @@ enum kth_status scan_state(struct scan *scan, uint8_t state)
                                  ? scan_queue(scan, queue)
                                  : queue_walk_pages(scan->client, state, scan_queues, scan);
     if (shows_progress(scan)) (void)fputs("\r\033[K", stderr);
-    return status;
-}
-
-/* Returns false if a query rules out dependents, or stopped jobs with @seeks_stopped. */
-static bool may_have(const struct scan *scan, bool seeks_stopped)
-{
-    const struct query_dependents query = {.queue = scan->filter.by.queue,
-                                           .seeks_stopped = seeks_stopped};
-    struct call call;
-    client_query(scan->client, &call);
-    command_encode_query_dependents(&call.command, &query);
-    (void)client_request(scan->client, &call);
-    bool may_exist = bulk_jobs_may_exist(&call);
-    call_release(&call);
-    return may_exist;
-}
-
-enum kth_status scan_unselected_dependents(struct scan *scan)
-{
-    const unsigned states = scan->filter.states;
-    if ((states & STATE(SCHEDULED)) != 0 || !may_have(scan, false)) {
-        return KTH_OK;
-    }
-    scan->filter.states = STATE(SCHEDULED);
-    enum kth_status status = scan_state(scan, KTH_JOB_SCHEDULED);
-    scan->filter.states = states;
-    return status;
-}
-
-enum kth_status scan_sweep(struct scan *scan, enum bulk_sweep sweep)
-{
-    const struct filter filter = scan->filter;
-    if (sweep == SWEEP_NONE) return KTH_OK;
-    if (sweep == SWEEP_STOPPED && !may_have(scan, true)) return KTH_OK;
-    scan->sweep = sweep;
-    scan->sweep_until_ms = filter.by.until_ms;
-    scan->filter.states = STATE(CANCELLED);
-    scan->filter.by.until_ms = 0;
-    enum kth_status status = scan_state(scan, KTH_JOB_CANCELLED);
-    scan->filter = filter;
-    scan->sweep = SWEEP_NONE;
     return status;
 }
 

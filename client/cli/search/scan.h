@@ -7,7 +7,6 @@
 #define KTH_CLIENT_CLI_SEARCH_SCAN_H
 
 #include "client/cli/search/filter.h"
-#include "rpc/client/bulk/bulk_passes.h"
 #include "rpc/client/bulk/lookahead.h"
 
 struct scan {
@@ -24,8 +23,6 @@ struct scan {
     /* Set by the scan. */
     uint64_t pages;
     uint8_t state;
-    enum bulk_sweep sweep;
-    uint64_t sweep_until_ms;
     bool is_hidden; /* The cluster does not search the current queue for a text. */
     bool has_warned;
     struct lookahead lookahead;
@@ -34,12 +31,6 @@ struct scan {
 /* Visits the matches in @state, unless the filter excludes that state. On failure, returns the status
  * and sets the client's error message. */
 enum kth_status scan_state(struct scan *scan, uint8_t state);
-
-/* Visits the scheduled matches if the filter excludes that state, unless no job waits for another job. */
-enum kth_status scan_unselected_dependents(struct scan *scan);
-
-/* Works like scan_state() for the jobs of @sweep, whatever the filter's states. */
-enum kth_status scan_sweep(struct scan *scan, enum bulk_sweep sweep);
 
 /* Calls scan_state() for all states, in the order in which jobs usually pass through them. */
 enum kth_status scan_all(struct scan *scan);

@@ -89,7 +89,6 @@ bool error_row_next(struct reader *from, struct error_row *row_out);
  * met or not. */
 struct query_dependents {
     struct slice queue; /* Empty for all of the client's queues. */
-    bool seeks_stopped; /* Version 2 reports on the stopped jobs instead. */
 };
 #define FIELDS_query_dependents(F) F(slice16, queue)
 

@@ -31,8 +31,9 @@ static const char *selection_error(const struct job_selection *where)
 enum kth_status validate_query_select(const struct query_select *query, const char **why)
 {
     const char *reason = selection_error(&query->where);
-    if (query->rows > ROWS_ERROR_TYPES)
+    if (query->rows > ROWS_ERROR_TYPES) {
         reason = "the value of 'rows' is unknown; it must be 0 to 5";
+    }
     if (query->rows < ROWS_NONE && (query->limit < 1 || query->limit > KTH_PAGE_MAX)) {
         reason = "limit is out of range; it must be 1 to 1000";
     }

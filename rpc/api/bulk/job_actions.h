@@ -14,7 +14,6 @@ struct job_action_row {
     struct kth_id job; /* The job to act on. */
     /* The id to return to the client. It is the new job's id if the action creates a job. */
     struct kth_id shown;
-    uint64_t start_ms;   /* The time from which schedule_in_ms counts, or 0 for the present. */
     uint8_t retry_flags; /* Added to the flags of a retry. */
 };
 

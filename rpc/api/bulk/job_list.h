@@ -16,6 +16,9 @@ bool job_list_filter(struct api_request *request, struct job_filter *filter_out)
  * for batch members does not support those conditions. */
 void job_filter_check(const struct job_filter *filter, struct field_error *fault);
 
+/* Returns the selection of the jobs in @states that match the rest of @filter. */
+struct job_selection job_filter_selection(const struct job_filter *filter, unsigned states);
+
 /* Configures @list to return the jobs that match @filter. Returns false if the list's cursor is
  * invalid for this filter. */
 bool job_list_set(struct list *list, const struct job_filter *filter);

@@ -3,7 +3,6 @@
 #define KTH_RPC_CLIENT_BULK_BULK_COUNTS_H
 
 #include "raft_fsm/command/result.h"
-#include "rpc/client/bulk/bulk_passes.h"
 
 /* Each handled job is in one of the first four counts. */
 struct bulk_counts {
@@ -13,10 +12,6 @@ struct bulk_counts {
     uint64_t expired;
     uint64_t resumed;
 };
-
-/* Counts the job of the successful @call, which belongs to the current pass. */
-void bulk_counts_add(struct bulk_counts *counts, const struct bulk_passes *passes,
-                     const struct call *call);
 
 /* Counts the @jobs that a successful command has handled. */
 void bulk_counts_add_report(struct bulk_counts *counts, uint32_t jobs,

@@ -11,8 +11,7 @@
  * 2. Fetches each bulk_scan_next_lookup(), and calls bulk_scan_defer() if the filter may match it.
  * 3. Sorts the plan, sends its jobs, and calls bulk_scan_progress() if a retry succeeds.
  *
- * After the last pass, bulk_scan_next() decides whether another scan follows. Without
- * bulk_scan_start(), there is one scan that neither defers nor sorts. */
+ * After the last pass, bulk_scan_next() decides whether another scan follows. */
 #ifndef KTH_RPC_CLIENT_BULK_BULK_SCAN_H
 #define KTH_RPC_CLIENT_BULK_BULK_SCAN_H
 
@@ -20,27 +19,23 @@
 #include "rpc/client/bulk/dependent_window.h"
 
 struct bulk_scan {
-    uint8_t flags;      /* Opaque. The flags, the cutoff time and the pass suffice to resume. */
-    uint64_t cutoff_ms; /* The caller skips the jobs that have changed after this cluster time. */
-    struct bulk_passes passes; /* Without a current pass, the scan takes every role. */
+    uint8_t flags; /* Opaque. The flags suffice to resume the scan. */
+    bool is_retry;
     size_t next_lookup;
     struct dependent_window window;
     struct action_plan plan; /* The jobs of the current page. */
 };
 
-/* Initializes the zeroed @scan. Returns false if memory runs out. */
+/* Starts the first scan in the zeroed @scan. Returns false if memory runs out. */
 bool bulk_scan_init(struct bulk_scan *scan, bool is_retry);
 void bulk_scan_release(struct bulk_scan *scan);
 
-/* Starts the first scan. The verb of `passes` must be set. */
-void bulk_scan_start(struct bulk_scan *scan);
+/* Continues with the untrusted @flags of an earlier run. */
+void bulk_scan_resume(struct bulk_scan *scan, uint8_t flags);
 
-/* Clears the flags of an untrusted token that do not suit the action. */
-void bulk_scan_resume(struct bulk_scan *scan);
-
-/* Adds @job to the plan, which must not be full, or to the window. Skips a job that an earlier scan
- * has handled. Returns false if memory runs out. */
-bool bulk_scan_add(struct bulk_scan *scan, const struct kth_job *job);
+/* Adds @job to the plan, which must not be full, or to the window. Skips a job that belongs to
+ * another @pass, or that an earlier scan has handled. Returns false if memory runs out. */
+bool bulk_scan_add(struct bulk_scan *scan, const struct bulk_pass *pass, const struct kth_job *job);
 
 /* Returns the next dependency that is not in the plan, or NULL. */
 const struct planned_dependency *bulk_scan_next_lookup(struct bulk_scan *scan);

@@ -45,6 +45,7 @@ actions_keep_order() {
   quietly kathikon queues pause a
   keeps_order b kathikon group move a g b --yes
   keeps_order c kathikon queues redrive b --to c
+  quietly kathikon queues pause c
   keeps_order d post change '{"where": {"state": "available", "queue": "c"}, "queue": "d"}'
   keeps_order e post change "$(jq '.jobs[].queue = "e"' <<<"$ids")"
   post cancel "$ids" >/dev/null
@@ -212,13 +213,13 @@ ordered_jobs long 100 | upload /v1/jobs >/dev/null
 kathikon queues set long --backoff fixed --backoff-base 1h --backoff-cap 1h >/dev/null || fail 'queues set'
 kathikon work --queue long --max-jobs 1 --exec false 2>/dev/null
 kathikon group cancel long g --yes >/dev/null
-[ "$(retry_where '{"state": "cancelled", "queue": "long"}' | xargs)" = '1 64 35' ] || fail 'the retry did not stop within its page'
+[ "$(retry_where '{"state": "cancelled", "queue": "long"}' | xargs)" = '1 99' ] || fail 'the retry did not stop after its page'
 [ "$(available long 'map(.tags[0] | tonumber) == [range(100)]')" = true ] || fail 'the retry changed the order'
 passed 'a retry by filter starts with the job that blocked its group, and stops when its run time ends'
 
 kathikon work --queue long --max-jobs 1 --exec false 2>/dev/null
 kathikon move --queue long --to longer --yes &>said && fail 'the CLI moved a group that a worker could claim'
-expect_text said 'first run kathikon queues pause long'
+expect_text said 'with kathikon queues pause long'
 quietly kathikon queues pause long
 quietly kathikon move --queue long --to longer --yes
 kathikon groups longer --json | jq -e '.groups[0].blocked_by == "order"' >/dev/null || fail 'the failed job no longer blocks its group'

@@ -112,7 +112,7 @@ passed 'lists and bulk actions select one group'
 
 # ---- A move keeps the order ----
 mapfile -t entries < <(for entry in 1 2 3; do kathikon enqueue w --queue moving --group a --group-ordered --tag "$entry"; done)
-rejected 1 'first run kathikon queues pause moving' --yes group move moving a moved
+rejected 1 'with kathikon queues pause moving' --yes group move moving a moved
 work moving 1 'kathikon queues pause moving; kathikon --yes group move moving a moved 2>running; echo "exit code $?" >>running'
 expect_text running 'could overtake it'
 expect_text running 'exit code 1'

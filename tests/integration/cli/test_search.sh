@@ -151,15 +151,16 @@ expect_text screen '#] 100%'
 gives 'remind cancelled late available' '.jobs[] | .worker, .state' search --queue later
 passed 'an action follows the counted jobs, and spares those that arrive during the question'
 
-older=$(kathikon enqueue older --queue growing --in 1h)
-add '{worker: "counted", queue: "growing"}'
+add '{worker: "counted", queue: "growing", args: "down"}'
+fail_jobs growing 'retry_in_ms: 3600000'
+add '{worker: "older", queue: "growing", args: "down"}'
 add_match() {
-  quietly kathikon change --now "$older"
+  fail_jobs growing 'retry_in_ms: 3600000'
   printf 'y\nn\n'
 }
-answer 'cancel --queue growing --state available' add_match && fail 'the cancel exceeded the confirmed count'
+answer 'cancel --queue growing --error down' add_match && fail 'the cancel exceeded the confirmed count'
 expect_text screen 'this will cancel 2 jobs'
-finds 'older counted' --queue growing --state available
+finds 'older counted' --queue growing --state retryable
 passed 'an action asks again if more jobs match after the question'
 
 pack=$(kathikon enqueue pack --queue ship)
@@ -229,6 +230,15 @@ is_cheap gives 8 .cancelled cancel --tag cli --yes
 is_cheap http_cancels 8 '{"tag": "http", "states": ["scheduled", "available"]}'
 gives 1301 .matched cancel --task spread --dry-run
 passed 'a selection of a few jobs shares its log entries among the queues without a match'
+
+add 'range(300) | {worker: "tenant", queue: "tenant-\(.)", id: ("\(. + 1000)" * 8)}'
+add '{worker: "report", after: ["1000" * 8]}'
+says 0 'would cancel 300 jobs (300 available); at least 1 other job depends on them' cancel --task tenant --dry-run
+before=$(entries)
+says 0 '300 cancelled' cancel --task tenant --yes
+says 0 '300 retried' retry --task tenant --state cancelled --yes
+[ $(($(entries) - before)) -lt 60 ] || fail "two actions on 300 queues took $(($(entries) - before)) log entries"
+passed 'an action costs no log entry for each queue, and its count names the dependents'
 
 KATHIKON_TOKEN=$(kathikon user set admin cluster 2>said) && export KATHIKON_TOKEN
 quietly kathikon user set anonymous none

@@ -21,7 +21,7 @@ class StatesTest(ApiTest):
     def start_idle(self, verb):
         """Starts an action whose first request changes no job, because it looks for cleanups. The action later takes one more job."""
         self.make(after=[self.make(queue=self.queue + ".upstream")])
-        first = self.start(verb, WAITING)
+        first = self.step(verb, {"where": {"queue": self.queue, "states": WAITING}})
         self.assertEqual(first["done"], 0)
         return first
 
@@ -135,20 +135,26 @@ class StatesTest(ApiTest):
         self.assertEqual(self.finish("cancel", first), (1, 0))
         self.assertEqual(self.show(cleanup)["state"], "available")
 
-    def test_a_repeated_pass_spares_a_job_that_arrives_in_the_cutoffs_millisecond(self):
+    def test_a_repeated_pass_spares_a_job_that_the_action_unblocks(self):
         for verb in "cancel", "delete":
-            for is_cleanup in True, False:
-                selected = self.make()
-                cleanup = is_cleanup and self.make(after=[selected], if_failed="run")
-                token = self.start(verb, ["available"])["next"]
-                arrival = cleanup or self.make()
-                self.pass_cutoff()
-                cutoff = self.show(arrival)["history"][-1]["at_ms"].to_bytes(6, "little").hex()
-                self.assertEqual(self.finish(verb, self.step(verb, {"next": cutoff + token[len(cutoff):]})), (0, 0))
-                self.assertEqual(self.show(arrival)["state"], "available")
+            cleanup = self.make(after=[self.make()], if_failed="run")
+            self.finish(verb, self.start(verb, ["available"]))
+            self.assertEqual(self.show(cleanup)["state"], "available")
+
+    def test_a_token_of_the_previous_release_gets_advice(self):
+        body = b'{"where":{"state":"available"}}'
+        token = (1800000000000).to_bytes(6, "little") + b"\3\20\6\0cancel" + len(body).to_bytes(4, "little") + body
+        self.assertIn("start again", self.good(post("/v1/jobs/cancel", {"next": token.hex()}), 400)["detail"])
+
+    def test_a_dry_run_counts_the_dependents_outside_the_selection(self):
+        jobs = [self.make(), self.make()]
+        self.make(after=jobs[:1])
+        self.make(queue=self.queue + ".other", after=jobs)
+        step = self.good(post("/v1/jobs/cancel", {"where": {"queue": self.queue, "states": WAITING}, "dry": True}))
+        self.assertEqual((step["done"], step["dependents_at_least"]), (3, 1))
 
     def test_a_script_may_resend_its_body_while_more_remains(self):
-        self.make(after=[self.make()])  # Without a dependent, a cancel or a delete skips its first passes.
+        self.make(after=[self.make()])  # This dependent gives the first passes of a cancel or a delete a row.
         for verb, fields in ("cancel", {}), ("delete", {}), ("change", {"queue": self.queue + ".new"}):
             store(1500, queue=self.queue, schedule_in_ms=HOUR_MS, tags=["selected"])
             body = {"where": {"queue": self.queue, "state": "scheduled", "tag": "selected"}, **fields}

@@ -112,13 +112,18 @@ class WaitTest(ApiTest):
         for body in {}, {"group": ""}, {"group": "g" * 129}:
             self.assertEqual(post(f"/v1/queues/{self.queue}/groups/resume", body).status, 400)
 
-    def test_a_move_by_filter_counts_the_jobs_that_would_overtake_and_moves_the_other_groups(self):
+    def test_a_move_by_filter_needs_a_paused_queue_and_a_group_that_does_not_run(self):
+        def move(**where):
+            return post("/v1/jobs/change", {"where": {"queue": self.queue, "state": "available", **where}, "queue": self.queue + ".slow"})
         for group in "aaabb":
             self.make(group=group, group_ordered=True)
-        self.claim()
-        step = self.good(post("/v1/jobs/change", {"where": {"queue": self.queue, "state": "available"}, "queue": self.queue + ".slow"}))
-        self.assertEqual((step["done"], step["refused"]), (2, 2))
-        self.assertIn("must move or finish first", step["detail"])
+        [running] = self.claim()
+        self.make(group="plain")
+        self.assertEqual(self.good(move(group="plain"))["done"], 1)
+        self.assertIn("first pause its queue", self.good(move(group="b"), 409)["detail"])
+        self.good(post(f"/v1/queues/{self.queue}/pause"))
+        self.assertIn(running["id"], self.good(move(), 409)["detail"])
+        self.assertEqual(self.good(move(group="b"))["done"], 2)
 
     def test_a_job_whose_delay_outlasts_its_expiry_is_rejected(self):
         reply = post("/v1/jobs", {"worker": "w", "queue": self.queue, "expires_in_ms": 600000, "schedule_in_ms": HOUR_MS})

@@ -2,7 +2,7 @@
  * capacity, pagination and rejections. */
 #include <string.h>
 
-#include "raft_fsm/view/member_scan.h"
+#include "raft_fsm/view/scan/member_scan.h"
 #include "tests/support/test.h"
 #include "tests/unit/raft_fsm/fixture.h"
 

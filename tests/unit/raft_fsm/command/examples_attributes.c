@@ -110,12 +110,6 @@ void example_retry_3(struct buffer *to)
     command_encode_retry(to, &retry);
 }
 
-void example_query_dependents_2(struct buffer *to)
-{
-    const struct query_dependents query = {.queue = slice_text("mail"), .seeks_stopped = true};
-    command_encode_query_dependents(to, &query);
-}
-
 void example_queue_purge_2(struct buffer *to)
 {
     const struct command_queue_purge purge = {.queue = slice_text("mail"),

@@ -74,7 +74,6 @@
     X(retry_2)              \
     X(retry_3)              \
     X(dead_5)               \
-    X(query_dependents_2)   \
     X(disk_space)           \
     X(payload_max)          \
     X(delete)               \

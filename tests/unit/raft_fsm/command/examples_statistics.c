@@ -332,8 +332,9 @@ bool figures_result_read(uint16_t type, struct slice bytes)
     if (type == QUERY_CLAIMERS) return claimers_read(&body);
     if (type == QUERY_USAGE) return usage_result_decode(bytes, &usage) == KTH_OK;
     if (type == QUERY_DEPENDENTS) return dependents_result_decode(bytes, &dependents) == KTH_OK;
-    if (type == QUERY_SELECT)
+    if (type == QUERY_SELECT) {
         return select_result_decode(bytes, &(struct select_result){}) == KTH_OK;
+    }
     if (type == QUERY_DOWNSTREAM) return downstream_read(&body);
     if (type == QUERY_TASKS) return tasks_read(&body);
     if (type == QUERY_HISTORY) return history_read(&body) && reader_done(&body);

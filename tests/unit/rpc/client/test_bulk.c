@@ -63,17 +63,13 @@ TEST(a_frequent_error_keeps_its_sum_when_the_other_rows_are_replaced)
     assert_true(slice_equal(row->text, slice_text("latest")));
 }
 
-TEST(the_flags_of_a_retry_keep_the_values_of_released_continuation_tokens)
+TEST(a_retry_scans_again_until_a_scan_makes_no_progress)
 {
-    static const uint8_t at_start[] = {1, 9, 25};
-    static struct bulk_scan scan = {.passes.verb = BULK_RETRY};
-    bulk_scan_start(&scan);
-    for (size_t i = 0; i < sizeof at_start; i++) {
-        assert_int_equal(scan.flags, at_start[i]);
+    static struct bulk_scan scan;
+    assert_true(bulk_scan_init(&scan, true));
+    for (size_t i = 0; i < 3; i++) {
         bulk_scan_defer(&scan, 0);
-        assert_int_equal(scan.flags, at_start[i] + 2);
         bulk_scan_progress(&scan);
-        assert_int_equal(scan.flags, at_start[i] + 6);
         assert_true(bulk_scan_next(&scan));
     }
     /* A scan without progress is followed by a final scan that defers nothing. */
@@ -81,6 +77,7 @@ TEST(the_flags_of_a_retry_keep_the_values_of_released_continuation_tokens)
     assert_true(bulk_scan_next(&scan));
     assert_int_equal(scan.flags, 8);
     assert_false(bulk_scan_next(&scan));
+    bulk_scan_release(&scan);
 }
 
 /* Adds a scheduled job to @scan. @job has the job's letter, which gives its age, the letter of the job
@@ -96,21 +93,20 @@ static void add_waiter(struct bulk_scan *scan, const char *job)
     } else {
         job_after_put(&options, job[2] == 'c' ? JOB_AFTER_RUN : JOB_AFTER_CANCEL, &link.id, 1);
     }
-    assert_true(bulk_scan_add(scan, &(struct kth_job){.id = {{(uint8_t)job[0]}},
-                                                      .seq = (uint8_t)job[0],
-                                                      .state = KTH_JOB_SCHEDULED,
-                                                      .options = {options.data, options.size}}));
+    assert_true(bulk_scan_add(scan, &(struct bulk_pass){.roles = ROLE_CLEANUP},
+                              &(struct kth_job){.id = {{(uint8_t)job[0]}},
+                                                .seq = (uint8_t)job[0],
+                                                .state = KTH_JOB_SCHEDULED,
+                                                .options = {options.data, options.size}}));
     buffer_release(&options);
 }
 
 TEST(a_cancel_takes_a_follower_before_a_newer_job_that_it_waits_for)
 {
-    static struct bulk_scan scan = {
-        .passes = {.verb = BULK_CANCEL, .states = 1u << KTH_JOB_SCHEDULED, .number = 1}};
+    static struct bulk_scan scan;
     static const char *const jobs[] = {"AEf", "BAc", "CXf", "DCc", "EDd"};
     char order[6] = "";
     assert_true(bulk_scan_init(&scan, false));
-    bulk_scan_start(&scan);
     for (size_t i = 0; i < sizeof jobs / sizeof jobs[0]; i++) {
         add_waiter(&scan, jobs[i]);
     }

@@ -3,10 +3,10 @@
  *
  * The cursor is a u32 queue number and a u8 job state, followed by a cursor from job_scan.h. A scan
  * only reads the state. Owner thread only. */
-#ifndef KTH_RAFT_FSM_VIEW_MEMBER_SCAN_H
-#define KTH_RAFT_FSM_VIEW_MEMBER_SCAN_H
+#ifndef KTH_RAFT_FSM_VIEW_SCAN_MEMBER_SCAN_H
+#define KTH_RAFT_FSM_VIEW_SCAN_MEMBER_SCAN_H
 
-#include "raft_fsm/view/job_scan.h"
+#include "raft_fsm/view/scan/job_scan.h"
 
 #define MEMBER_CURSOR_BYTES (5u + JOB_CURSOR_BYTES)
 

@@ -1,8 +1,8 @@
-#include "raft_fsm/view/select_scan.h"
+#include "raft_fsm/view/scan/select_scan.h"
 
 #include "raft_fsm/command/result.h"
-#include "raft_fsm/view/queue_cursor.h"
-#include "raft_fsm/view/view.h"
+#include "raft_fsm/view/scan/list_seek.h"
+#include "raft_fsm/view/scan/queue_cursor.h"
 #include "raft_fsm/view/visibility.h"
 
 #define CURSOR_MARK     0xb1u
@@ -110,8 +110,9 @@ static bool seek_queue(struct select_scan *scan, struct reader *cursor)
     const struct slice place = read_slice(cursor, reader_left(cursor));
     const struct slice seen = queue_cursor_seen(passed);
     bool is_named = where_of(scan)->scope == SCOPE_QUEUE;
-    if (cursor->failed || state >= KTH_JOB_STATE_COUNT || seen.size > KTH_QUEUE_NAME_MAX)
+    if (cursor->failed || state >= KTH_JOB_STATE_COUNT || seen.size > KTH_QUEUE_NAME_MAX) {
         return false;
+    }
     if (is_named && (state == 0 || !slice_equal(passed, scan->seen))) return false;
     scan->seen = seen;
     scan->next_queue = queue_table_after(&fsm->queues, queue_cursor_name(fsm, passed));
@@ -183,7 +184,7 @@ static bool seek(struct select_scan *scan, uint32_t batch)
         scan->member_seq = resumes ? read_u64(&cursor) : 0;
         uint32_t hint = resumes ? read_u32(&cursor) : SLOT_NONE;
         if (!reader_done(&cursor)) return false;
-        scan->jobs.at = view_member_after(fsm, batch, scan->member_seq, hint);
+        scan->jobs.at = list_seek_member(fsm, batch, scan->member_seq, hint);
         return true;
     }
     if (resumes) return seek_queue(scan, &cursor);

@@ -4,8 +4,8 @@
  * cursor consists of a zero byte, the hidden queue's u32 slot, a u16 hash of its name, and the name of
  * the last visible queue. If the hidden queue has been deleted, the next page resumes after the visible
  * queue. Owner thread only. */
-#ifndef KTH_RAFT_FSM_VIEW_QUEUE_CURSOR_H
-#define KTH_RAFT_FSM_VIEW_QUEUE_CURSOR_H
+#ifndef KTH_RAFT_FSM_VIEW_SCAN_QUEUE_CURSOR_H
+#define KTH_RAFT_FSM_VIEW_SCAN_QUEUE_CURSOR_H
 
 #include "raft_fsm/state/state.h"
 

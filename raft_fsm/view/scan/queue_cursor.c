@@ -1,4 +1,4 @@
-#include "raft_fsm/view/queue_cursor.h"
+#include "raft_fsm/view/scan/queue_cursor.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -7,8 +7,8 @@
  * order stamp. A job that stays discarded is returned exactly once.
  *
  * A budget limits the work of each scan. A scan only reads the state. Owner thread only. */
-#ifndef KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
-#define KTH_RAFT_FSM_VIEW_DEAD_SCAN_H
+#ifndef KTH_RAFT_FSM_VIEW_SCAN_DEAD_SCAN_H
+#define KTH_RAFT_FSM_VIEW_SCAN_DEAD_SCAN_H
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/state/state.h"

@@ -7,8 +7,8 @@
  *
  * Slots differ between nodes, so a replicated command must not use this search. Such a command
  * knows which jobs it removes, and names another job in its cursor. Owner thread only. */
-#ifndef KTH_RAFT_FSM_VIEW_LIST_SEEK_H
-#define KTH_RAFT_FSM_VIEW_LIST_SEEK_H
+#ifndef KTH_RAFT_FSM_VIEW_SCAN_LIST_SEEK_H
+#define KTH_RAFT_FSM_VIEW_SCAN_LIST_SEEK_H
 
 #include "raft_fsm/state/state.h"
 
@@ -24,5 +24,9 @@ struct list_seek {
 /* Returns the last scanned job in @list, or SLOT_NONE if there is none. Returns an earlier scanned
  * job if the search reaches its limit of steps. */
 uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list, struct list_seek *seek);
+
+/* Returns the batch's first member after the sequence number @seq. That is usually the job in the
+ * untrusted slot @hint, unless the job has been removed. */
+uint32_t list_seek_member(const struct fsm *fsm, uint32_t batch, uint64_t seq, uint32_t hint);
 
 #endif

@@ -4,10 +4,10 @@
  * scanned member and the u32 slot of the next member follow. Otherwise, a u8 state and a cursor from
  * queue_cursor.h follow. The state is 0 after that queue. Within the queue, a cursor from job_scan.h
  * comes last. A scan only reads the state. Owner thread only. */
-#ifndef KTH_RAFT_FSM_VIEW_SELECT_SCAN_H
-#define KTH_RAFT_FSM_VIEW_SELECT_SCAN_H
+#ifndef KTH_RAFT_FSM_VIEW_SCAN_SELECT_SCAN_H
+#define KTH_RAFT_FSM_VIEW_SCAN_SELECT_SCAN_H
 
-#include "raft_fsm/view/job_scan.h"
+#include "raft_fsm/view/scan/job_scan.h"
 
 struct select_scan {
     /* The scan of the current queue and state, which has the budget of the whole page. */

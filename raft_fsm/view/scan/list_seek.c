@@ -1,4 +1,6 @@
-#include "raft_fsm/view/list_seek.h"
+#include "raft_fsm/view/scan/list_seek.h"
+
+#include "raft_fsm/state/transition_batch.h"
 
 #define STEPS_MAX 20000u
 /* The multiples of the golden ratio are spread evenly, however few of them are used. */
@@ -23,4 +25,22 @@ uint32_t list_seek(const struct fsm *fsm, const struct slot_list *list, struct l
         seek->steps += 2;
     }
     return found;
+}
+
+uint32_t list_seek_member(const struct fsm *fsm, uint32_t batch, uint64_t seq, uint32_t hint)
+{
+    struct slot_links links = batch_job_links(&fsm->batches);
+    uint32_t at = batch_side_at(&fsm->batches, batch)->jobs.first;
+    if (seq == 0) return at;
+    const struct job *next =
+        hint < fsm->jobs.records.slot_count ? pages_peek(&fsm->jobs.records, hint) : NULL;
+    if (next != NULL && next->seq > seq && (next->flags & JOB_FLAG_MEMBER) != 0 &&
+        transition_batch_of_any(fsm, next) == batch && hint != at &&
+        job_at(&fsm->jobs, slot_link_at(links, hint)->prev)->seq <= seq) {
+        return hint;
+    }
+    for (; at != SLOT_NONE && job_at(&fsm->jobs, at)->seq <= seq; at = slot_list_next(links, at)) {
+        fsm_step(fsm, 1);
+    }
+    return at;
 }

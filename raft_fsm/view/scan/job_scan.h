@@ -9,8 +9,8 @@
  *
  * The budget limits both the jobs visited and the bytes searched. A scan only reads the state.
  * Owner thread only. */
-#ifndef KTH_RAFT_FSM_VIEW_JOB_SCAN_H
-#define KTH_RAFT_FSM_VIEW_JOB_SCAN_H
+#ifndef KTH_RAFT_FSM_VIEW_SCAN_JOB_SCAN_H
+#define KTH_RAFT_FSM_VIEW_SCAN_JOB_SCAN_H
 
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/state/state.h"
@@ -57,12 +57,14 @@ struct job_scan {
 };
 
 /* Prepares a scan with a full budget, whose queue and position the caller sets. */
-void job_scan_init(struct job_scan *scan, const struct fsm *fsm, const struct query_search *query, const struct fsm_visibility *visible);
+void job_scan_init(struct job_scan *scan, const struct fsm *fsm, const struct query_search *query,
+                   const struct fsm_visibility *visible);
 
 /* Starts a scan. @query must outlive the scan. Returns KTH_ERR_INVALID for an invalid cursor, or
  * KTH_ERR_NOT_FOUND if the queue does not exist. */
 enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
-                               const struct query_search *query, const struct fsm_visibility *visible);
+                               const struct query_search *query,
+                               const struct fsm_visibility *visible);
 
 /* Returns the next matching job, or SLOT_NONE at the end or when the budget is exhausted. The scan
  * does not move past the job until the caller calls job_scan_advance(). Without that call, the next

@@ -1,4 +1,4 @@
-#include "raft_fsm/view/member_scan.h"
+#include "raft_fsm/view/scan/member_scan.h"
 
 bool member_scan_begin(struct member_scan *scan, const struct fsm *fsm, const struct batch *batch,
                        uint32_t steps, struct slice cursor)

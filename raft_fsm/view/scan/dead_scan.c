@@ -1,8 +1,8 @@
-#include "raft_fsm/view/dead_scan.h"
+#include "raft_fsm/view/scan/dead_scan.h"
 
 #include "raft_fsm/command/job_rules.h"
 #include "raft_fsm/job/job_errors.h"
-#include "raft_fsm/view/list_seek.h"
+#include "raft_fsm/view/scan/list_seek.h"
 #include "raft_fsm/view/visibility.h"
 
 #define CURSOR_VERSION 1u /* This cursor format holds the id of the last scanned job. */

@@ -1,4 +1,4 @@
-#include "raft_fsm/view/job_scan.h"
+#include "raft_fsm/view/scan/job_scan.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +15,7 @@
 #include "raft_fsm/job/job_work.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/view/error_kind.h"
-#include "raft_fsm/view/list_seek.h"
+#include "raft_fsm/view/scan/list_seek.h"
 #include "raft_fsm/view/visibility.h"
 
 #define CURSOR_VERSION 1u
@@ -298,7 +298,9 @@ static bool output_contains(struct job_scan *scan, const struct job *job, struct
     struct kth_job_error error;
     reader_init(&errors, blob_slice(job->errors));
     for (uint32_t i = 1; i < job->error_count && job_errors_next(&errors, &error); i++) {
-        if (contains(scan, shown_error(scan, slice_of(error.reason.data, error.reason.size)), part)) return true;
+        if (contains(scan, shown_error(scan, slice_of(error.reason.data, error.reason.size)), part)) {
+            return true;
+        }
     }
     if (job->state == KTH_JOB_COMPLETED) return json_contains(scan, blob_slice(job->result), part);
     const struct job_work work = job_work(job);
@@ -468,7 +470,8 @@ struct slice job_scan_args(struct job_scan *scan, size_t size)
 
 /* --- Scanning --- */
 
-void job_scan_init(struct job_scan *scan, const struct fsm *fsm, const struct query_search *query, const struct fsm_visibility *visible)
+void job_scan_init(struct job_scan *scan, const struct fsm *fsm, const struct query_search *query,
+                   const struct fsm_visibility *visible)
 {
     *scan = (struct job_scan){
         .fsm = fsm,
@@ -481,7 +484,8 @@ void job_scan_init(struct job_scan *scan, const struct fsm *fsm, const struct qu
 }
 
 enum kth_status job_scan_begin(struct job_scan *scan, const struct fsm *fsm,
-                               const struct query_search *query, const struct fsm_visibility *visible)
+                               const struct query_search *query,
+                               const struct fsm_visibility *visible)
 {
     job_scan_init(scan, fsm, query, visible);
     scan->queue = queue_table_find(&fsm->queues, query->queue);
