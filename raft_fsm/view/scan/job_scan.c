@@ -298,9 +298,8 @@ static bool output_contains(struct job_scan *scan, const struct job *job, struct
     struct kth_job_error error;
     reader_init(&errors, blob_slice(job->errors));
     for (uint32_t i = 1; i < job->error_count && job_errors_next(&errors, &error); i++) {
-        if (contains(scan, shown_error(scan, slice_of(error.reason.data, error.reason.size)), part)) {
-            return true;
-        }
+        const struct slice reason = slice_of(error.reason.data, error.reason.size);
+        if (contains(scan, shown_error(scan, reason), part)) return true;
     }
     if (job->state == KTH_JOB_COMPLETED) return json_contains(scan, blob_slice(job->result), part);
     const struct job_work work = job_work(job);
