@@ -107,12 +107,12 @@ export async function get_text(url, signal, accept = "*/*") {
 const MEMBER_REQUESTS_MAX = 200;
 
 // Returns {jobs, next}: up to `limit` members of where.batch, and the position of the following page, or null after the last page.
-// The node applies where.state after it has cut a page, so a filtered search requests large pages and may need many of them.
+// The node examines a limited number of members for each page, so a search by state may need several pages.
 // A position is {cursor, skip}, because the following page can start in the middle of one of the node's pages.
 export async function find_members(where, limit, {cursor, skip = 0} = {}, signal = undefined) {
   const jobs = [];
   for (let i = 0; i < MEMBER_REQUESTS_MAX; i++) {
-    const page = await get(["jobs"], {batch: where.batch, state: where.state, limit: where.state ? 1000 : 100, cursor}, signal);
+    const page = await get(["jobs"], {batch: where.batch, state: where.state, limit: 100, cursor}, signal);
     const end = skip + limit - jobs.length;
     jobs.push(...page.jobs.slice(skip, end));
     if (page.jobs.length > end) return {jobs, next: {cursor, skip: end}};

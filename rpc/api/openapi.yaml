@@ -88,7 +88,8 @@ paths:
         you filter by `tag`, `text` or `error`.
 
         Rows include only the last error, and no payloads except `meta`. The cluster examines a limited number of jobs per page so
-        that it does not delay other requests. A page can therefore be short or empty and still have a cursor.
+        that it does not delay other requests. A page can therefore be short or empty and still have a cursor. If a node rejects the
+        cursor, as it may during an upgrade, start again without a cursor.
       parameters:
         - name: state
           in: query

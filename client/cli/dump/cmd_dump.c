@@ -2,6 +2,7 @@
  * migration to another version or system. cmd_load.c imports them. */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,13 +11,15 @@
 #include "client/cli/dump/dump_jobs.h"
 #include "client/cli/output.h"
 #include "client/cli/shared_flags.h"
-#include "client/lib/calls/queue_rules.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/cluster_pin.h"
 #include "rpc/json/queue_json.h"
 #include "rpc/json/settings_dump.h"
 
-#define PAGE 1000u
+/* The queries for a page are sent together, and share commits. Their results must fit in memory, and a
+ * schedule's job can take 1 MiB. */
+#define QUEUES_PAGE    250u
+#define SCHEDULES_PAGE 32u
 
 static enum kth_status line_end(struct dump_jobs *dump)
 {
@@ -24,64 +27,118 @@ static enum kth_status line_end(struct dump_jobs *dump)
     return dump_end_line(dump, NULL);
 }
 
-/* Maps KTH_ERR_NOT_FOUND to KTH_OK, to skip an object that was deleted after it was listed. */
-static enum kth_status ignore_not_found(enum kth_status status)
+/* Returns @count queries without a command. Free them with queries_free(). */
+static struct call *queries_new(const struct kth_client *client, size_t count)
 {
-    return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
-}
-
-static enum kth_status queue_put(void *context, const struct kth_queue *queue)
-{
-    struct dump_jobs *dump = context;
-    struct kth_queue_info *info = NULL;
-    enum kth_status status = kth_queue(dump->cli->client, queue->name, &info);
-    if (status != KTH_OK) return ignore_not_found(status);
-    const struct kth_queue_settings settings = info->settings;
-    kth_queue_info_free(info);
-    struct kth_queue_note pause = {.since_at_ms = 0};
-    if (settings.paused != 0) status = kth_queue_paused(dump->cli->client, queue->name, &pause);
-    if (status != KTH_OK) return ignore_not_found(status);
-    struct call call;
-    struct queue_attributes attributes;
-    status = queue_attributes_get(dump->cli->client, queue->name, &call, &attributes);
-    if (status == KTH_OK) {
-        output_open();
-        queue_dump_add_line(output_writer(), slice_text(queue->name), &settings);
-        queue_json_attributes(output_writer(), &attributes);
-        if (pause.reason[0] != '\0') output_text("pause_reason", pause.reason);
-        status = line_end(dump);
+    struct call *calls = output_check_alloc(calloc(count + 1, sizeof *calls));
+    for (size_t i = 0; i < count; i++) {
+        client_query(client, &calls[i]);
     }
-    call_release(&call);
-    return ignore_not_found(status);
+    return calls;
 }
 
-/* Fetches the schedule @name into @call. */
-static enum kth_status schedule_fetch(struct kth_client *client, struct slice name,
-                                      struct call *call)
+/* Runs the queries, and returns the first failure. Ignores an object that was deleted after it was
+ * listed. */
+static enum kth_status queries_run(struct kth_client *client, struct call *calls, size_t count)
 {
-    client_query(client, call);
-    command_encode_schedule_name(&call->command, QUERY_SCHEDULE, name);
-    return client_begin(client) ? client_request(client, call) : KTH_ERR_MISUSE;
+    client_run_all(client, calls, count, client_deadline_ms(client, 0));
+    for (size_t i = 0; i < count; i++) {
+        if (calls[i].status == KTH_OK || calls[i].status == KTH_ERR_NOT_FOUND) continue;
+        return client_fail(client, calls[i].status, "%s", calls[i].message);
+    }
+    return KTH_OK;
 }
 
-static enum kth_status schedule_put(struct dump_jobs *dump, const char *name)
+static void queries_free(struct call *calls, size_t count)
 {
-    struct call call;
+    for (size_t i = 0; i < count; i++) {
+        call_release(&calls[i]);
+    }
+    free(calls);
+}
+
+/* Writes a queue's line from the results of its QUERY_QUEUE_FACTS and QUERY_PAUSE. */
+static enum kth_status queue_put(struct dump_jobs *dump, const struct call calls[2])
+{
+    struct queue_facts facts = {};
+    struct pause_result pause;
+    if (calls[0].status != KTH_OK || calls[1].status != KTH_OK) return KTH_OK;
+    if (queue_facts_decode(calls[0].body, &facts) != KTH_OK ||
+        pause_result_decode(calls[1].body, &pause) != KTH_OK) {
+        return client_fail_format(dump->cli->client, "a queue request");
+    }
+    output_open();
+    queue_dump_add_line(output_writer(), facts.queue.row.name, &facts.queue.settings);
+    queue_json_attributes(output_writer(), &facts.attributes);
+    if (facts.queue.settings.paused != 0 && pause.reason.size > 0) {
+        json_add_text(output_writer(), "pause_reason", pause.reason);
+    }
+    return line_end(dump);
+}
+
+static enum kth_status queue_page_put(struct dump_jobs *dump, const struct kth_queue_list *list)
+{
+    struct call *calls = queries_new(dump->cli->client, 2 * list->count);
+    for (size_t i = 0; i < list->count; i++) {
+        const struct slice name = slice_text(list->queues[i].name);
+        command_encode_query_queue_facts(&calls[2 * i].command,
+                                         &(struct query_queue_facts){.queue = name});
+        command_encode_queue_name(&calls[2 * i + 1].command, QUERY_PAUSE,
+                                  &(struct command_queue_name){.queue = name});
+    }
+    enum kth_status status = queries_run(dump->cli->client, calls, 2 * list->count);
+    for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
+        status = queue_put(dump, &calls[2 * i]);
+    }
+    queries_free(calls, 2 * list->count);
+    return status;
+}
+
+static enum kth_status queues_put(struct dump_jobs *dump)
+{
+    char *cursor = NULL;
+    struct kth_queue_list *list = NULL;
+    enum kth_status status;
+    do {
+        struct kth_queue_list *before = list;
+        status = kth_queues(dump->cli->client, QUEUES_PAGE, cursor, &list);
+        kth_queue_list_free(before);
+        if (status != KTH_OK) return status;
+        status = queue_page_put(dump, list);
+        cursor = list->cursor;
+    } while (status == KTH_OK && cursor != NULL);
+    kth_queue_list_free(list);
+    return status;
+}
+
+static enum kth_status schedule_put(struct dump_jobs *dump, const struct call *call)
+{
     struct reader reader;
     struct schedule_row row;
-    enum kth_status status = schedule_fetch(dump->cli->client, slice_text(name), &call);
-    if (status == KTH_OK) {
-        reader_init(&reader, call.body);
-        if (schedule_row_next(&reader, &row)) {
-            output_open();
-            schedule_dump_add_line(output_writer(), &row);
-            status = line_end(dump);
-        } else {
-            status = client_fail_format(dump->cli->client, "a schedule");
-        }
+    if (call->status != KTH_OK) return KTH_OK;
+    reader_init(&reader, call->body);
+    if (!schedule_row_next(&reader, &row)) {
+        return client_fail_format(dump->cli->client, "a schedule");
     }
-    call_release(&call);
-    return ignore_not_found(status);
+    output_open();
+    schedule_dump_add_line(output_writer(), &row);
+    return line_end(dump);
+}
+
+static enum kth_status schedule_page_put(struct dump_jobs *dump,
+                                         const struct kth_schedule_list *list)
+{
+    struct call *calls = queries_new(dump->cli->client, list->count);
+    for (size_t i = 0; i < list->count; i++) {
+        command_encode_schedule_name(&calls[i].command, QUERY_SCHEDULE,
+                                     slice_text(list->schedules[i].name));
+    }
+    enum kth_status status = queries_run(dump->cli->client, calls, list->count);
+    for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
+        status = schedule_put(dump, &calls[i]);
+    }
+    queries_free(calls, list->count);
+    return status;
 }
 
 static enum kth_status schedules_put(struct dump_jobs *dump)
@@ -91,12 +148,10 @@ static enum kth_status schedules_put(struct dump_jobs *dump)
     enum kth_status status;
     do {
         struct kth_schedule_list *before = list;
-        status = kth_schedules(dump->cli->client, PAGE, cursor, &list);
+        status = kth_schedules(dump->cli->client, SCHEDULES_PAGE, cursor, &list);
         kth_schedule_list_free(before);
         if (status != KTH_OK) return status;
-        for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
-            status = schedule_put(dump, list->schedules[i].name);
-        }
+        status = schedule_page_put(dump, list);
         cursor = list->cursor;
     } while (status == KTH_OK && cursor != NULL);
     kth_schedule_list_free(list);
@@ -148,7 +203,7 @@ static int dump_run(struct cli *cli)
     kth_client_set_stale(cli->client, cli_given(cli, "stale"));
     if (cli_given(cli, "stale")) stale_warn(cli);
     enum kth_status status = dump_jobs_begin(&jobs, cli);
-    if (status == KTH_OK) status = dump_queues_each(cli, queue_put, &jobs);
+    if (status == KTH_OK) status = queues_put(&jobs);
     if (status == KTH_OK) status = schedules_put(&jobs);
     if (status == KTH_OK) status = dump_jobs_put(&jobs);
     dump_jobs_end(&jobs, status == KTH_OK);

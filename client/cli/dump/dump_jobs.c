@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "client/cli/output.h"
+#include "client/cli/search/select_pages.h"
 #include "client/lib/calls/job_details.h"
 #include "client/lib/core/client.h"
 #include "client/lib/core/cluster_pin.h"
@@ -193,79 +194,50 @@ static bool retry_is_noted(const struct dump_jobs *dump, const struct kth_id *id
 
 /* Writes the jobs of a page. If @now_ms is not 0, writes only the jobs that became due during the
  * dump and that the first listing missed. */
-static enum kth_status page_put(struct dump_jobs *dump, const struct kth_job_list *list,
-                                uint64_t now_ms)
+static enum kth_status page_put(struct dump_jobs *dump, struct select_pages *pages, uint64_t now_ms)
 {
-    struct kth_id ids[PAGE];
+    static struct kth_id ids[PAGE]; /* Too large for the stack. */
+    struct kth_job job;
+    struct slice record;
     size_t count = 0;
-    for (size_t i = 0; i < list->count && i < PAGE; i++) {
-        const struct kth_job *job = &list->jobs[i];
+    while (count < PAGE && select_pages_job(pages, &job, &record)) {
         if (now_ms == 0) {
-            retry_note(dump, job);
-            ids[count++] = job->id;
-        } else if (is_due_late(dump, job, now_ms) && !retry_is_noted(dump, &job->id)) {
-            ids[count++] = job->id;
+            retry_note(dump, &job);
+            ids[count++] = job.id;
+        } else if (is_due_late(dump, &job, now_ms) && !retry_is_noted(dump, &job.id)) {
+            ids[count++] = job.id;
         }
     }
-    enum kth_status status = jobs_put(dump, ids, count);
+    enum kth_status status = pages->status == KTH_OK ? jobs_put(dump, ids, count) : pages->status;
     return status == KTH_OK ? follow(dump) : status;
 }
 
-static enum kth_status list_put(struct dump_jobs *dump, const char *queue, uint64_t now_ms)
+/* Lists the current state in all queues. Each page, even an empty one, also processes the events. */
+static enum kth_status list_put(struct dump_jobs *dump, uint64_t now_ms)
 {
-    char *cursor = NULL;
-    struct kth_job_list *list = NULL;
-    enum kth_status status;
-    do {
-        /* The previous page owns `cursor`, so free it only after the request. */
-        struct kth_job_list *before = list;
-        status = kth_list(dump->cli->client, queue, dump->state, PAGE, cursor, &list);
-        kth_job_list_free(before);
-        if (status != KTH_OK) return status == KTH_ERR_NOT_FOUND ? KTH_OK : status;
-        status = page_put(dump, list, now_ms);
-        cursor = list->cursor;
-    } while (status == KTH_OK && cursor != NULL);
-    kth_job_list_free(list);
-    return status;
+    struct select_pages pages = {
+        .client = dump->cli->client,
+        .query = {.where = {.scope = SCOPE_ALL_QUEUES, .states = (uint8_t)(1u << dump->state)},
+                  .limit = PAGE},
+    };
+    while (select_pages_next(&pages)) {
+        pages.status = page_put(dump, &pages, now_ms);
+    }
+    return select_pages_end(&pages);
 }
 
-static enum kth_status queue_put(void *context, const struct kth_queue *queue)
+static enum kth_status state_put(struct dump_jobs *dump)
 {
-    struct dump_jobs *dump = context;
     struct kth_stats stats;
-    if (queue->counts[dump->state] == 0) return KTH_OK;
-    buffer_clear(&dump->retries);
-    enum kth_status status = list_put(dump, queue->name, 0);
+    enum kth_status status = list_put(dump, 0);
     if (status != KTH_OK || dump->state != KTH_JOB_RETRYABLE) return status;
     size_t noted = dump->retries.size / sizeof(struct kth_id);
     if (noted > 0) qsort(dump->retries.data, noted, sizeof(struct kth_id), by_bytes);
     status = kth_stats(dump->cli->client, &stats);
-    return status == KTH_OK ? list_put(dump, queue->name, stats.wall_ms) : status;
+    return status == KTH_OK ? list_put(dump, stats.wall_ms) : status;
 }
 
 /* ---- The whole dump ---- */
-
-enum kth_status dump_queues_each(struct cli *cli,
-                                 enum kth_status (*each)(void *context,
-                                                         const struct kth_queue *queue),
-                                 void *context)
-{
-    char *cursor = NULL;
-    struct kth_queue_list *list = NULL;
-    enum kth_status status;
-    do {
-        struct kth_queue_list *before = list;
-        status = kth_queues(cli->client, PAGE, cursor, &list);
-        kth_queue_list_free(before);
-        if (status != KTH_OK) return status;
-        for (size_t i = 0; i < list->count && status == KTH_OK; i++) {
-            status = each(context, &list->queues[i]);
-        }
-        cursor = list->cursor;
-    } while (status == KTH_OK && cursor != NULL);
-    kth_queue_list_free(list);
-    return status;
-}
 
 /* Rejects a user who may monitor all queues but inspect only some, because that dump would be
  * incomplete. The check lists a queue whose name only the pattern * plausibly matches. */
@@ -310,12 +282,11 @@ enum kth_status dump_jobs_put(struct dump_jobs *dump)
 {
     enum kth_status status = dump_callbacks_read(dump->cli->client, &dump->callbacks);
     for (dump->state = 1; dump->state < KTH_JOB_STATE_COUNT && status == KTH_OK; dump->state++) {
-        status = dump_queues_each(dump->cli, queue_put, dump);
-        /* Process the pending events before listing the next state. */
-        if (status == KTH_OK) status = follow(dump);
+        status = state_put(dump);
         if (status == KTH_OK) status = postponed_put(dump);
     }
-    return status;
+    /* The listing would have skipped a queue for which the user has lost the permission meanwhile. */
+    return status == KTH_OK ? check_permission(dump->cli->client) : status;
 }
 
 void dump_jobs_end(struct dump_jobs *dump, bool is_whole)

@@ -19,7 +19,7 @@ struct dump_jobs {
     int state; /* The job state being listed. States with lower values were already listed. */
     /* Ids of the jobs that became available while that state was being listed, oldest first. */
     struct buffer postponed;
-    /* Ids of the current queue's retryable jobs that were written and may become due. */
+    /* Ids of the retryable jobs that were written and may become due. */
     struct buffer retries;
     uint64_t jobs;    /* Lines written. */
     uint64_t late;    /* Lines written for jobs that were enqueued or requeued during the dump. */
@@ -40,11 +40,5 @@ enum kth_status dump_end_line(struct dump_jobs *dump, const struct kth_job *job)
 
 /* Ends the output, which a load rejects unless @is_whole is set, and releases the memory. */
 void dump_jobs_end(struct dump_jobs *dump, bool is_whole);
-
-/* Calls @each for every queue, and stops at the first status other than KTH_OK. */
-enum kth_status dump_queues_each(struct cli *cli,
-                                 enum kth_status (*each)(void *context,
-                                                         const struct kth_queue *queue),
-                                 void *context);
 
 #endif

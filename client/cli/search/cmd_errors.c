@@ -3,7 +3,8 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/output.h"
-#include "client/cli/search/scan.h"
+#include "client/cli/search/filter.h"
+#include "client/cli/search/select_pages.h"
 #include "client/cli/users/permissions.h"
 #include "raft_fsm/command/job_label.h"
 #include "rpc/client/bulk/error_ranking.h"
@@ -19,12 +20,10 @@ struct errors {
 
 /* Counts the job's last error. The leader could add up the errors itself, but it would need a separate
  * scan for the messages of each exception type. */
-static void take(void *context, const struct kth_job *job, struct slice record)
+static void take(struct errors *errors, const struct kth_job *job)
 {
-    struct errors *errors = context;
     uint8_t label[KTH_WORKER_NAME_MAX];
     uint8_t pattern[KTH_ERROR_KIND_MAX];
-    (void)record;
     if (job->error_count == 0) return;
     const struct slice reason = job_last_error(job);
     const uint64_t at_ms = job->errors[job->error_count - 1].at_ms;
@@ -43,6 +42,24 @@ static void take(void *context, const struct kth_job *job, struct slice record)
     errors->has_dropped = true;
     error_ranking_sort(&errors->ranking, LIMIT_MAX);
     (void)error_ranking_add(&errors->ranking, &row);
+}
+
+static enum kth_status take_all(struct kth_client *client, const struct filter *filter,
+                                struct errors *errors)
+{
+    struct select_pages pages = {
+        .client = client,
+        .query = {.where = filter_selection(filter), .limit = KTH_PAGE_MAX},
+        .shows_progress = true,
+    };
+    struct kth_job job;
+    struct slice record;
+    while (select_pages_next(&pages)) {
+        while (select_pages_job(&pages, &job, &record)) {
+            if (filter_matches_error(filter, &job)) take(errors, &job);
+        }
+    }
+    return select_pages_end(&pages);
 }
 
 static void errors_print(const struct error_ranking *ranking)
@@ -86,15 +103,14 @@ static const struct cli_flag flags[] = {FILTER_FLAGS("retryable,discarded"),
 static int errors_run(struct cli *cli)
 {
     static struct errors errors; /* Too large for the stack. */
-    struct scan scan = {.page_size = KTH_PAGE_MAX, .context = &errors, .take = take};
-    if (!cli_read(cli) || !filter_read(cli, STATES_FAILED, STATES_ALL, &scan.filter) ||
+    struct filter filter;
+    if (!cli_read(cli) || !filter_read(cli, STATES_FAILED, STATES_ALL, &filter) ||
         !cli_connect(cli)) {
         return CLI_USAGE;
     }
-    scan.client = cli->client;
-    enum kth_status status = scan_all(&scan);
+    enum kth_status status = take_all(cli->client, &filter, &errors);
     int code = status == KTH_OK ? CLI_OK : cli_failed(cli, "errors", status);
-    if (code != CLI_UNREACHABLE) permission_report_monitored(cli->client, scan.filter.by.queue);
+    if (code != CLI_UNREACHABLE) permission_report_monitored(cli->client, filter.by.queue);
     if (code != CLI_OK) return code;
     size_t count = errors.ranking.count;
     error_ranking_sort(&errors.ranking, limit);
@@ -102,13 +118,13 @@ static int errors_run(struct cli *cli)
         if (!errors_put(&errors.ranking, count > limit)) return CLI_REFUSED;
     } else if (count > 0) {
         errors_print(&errors.ranking);
-    } else if (scan.filter.states == STATES_ALL) {
+    } else if (filter.states == STATES_ALL) {
         cli_message("found no jobs with an error; the errors of removed jobs are not kept");
     } else {
         char text[STATES_TEXT_SIZE];
         cli_message("found no %s jobs with an error; --state all includes the jobs that were "
                     "retried or moved",
-                    states_text(scan.filter.states, text));
+                    states_text(filter.states, text));
     }
     if (errors.has_dropped) {
         cli_message("the counts can be too low, because there are more than %u different errors; "

@@ -7,7 +7,8 @@
 #include "client/cli/jobs/cmd_job.h"
 #include "client/cli/jobs/job_pages.h"
 #include "client/cli/output.h"
-#include "client/cli/search/scan.h"
+#include "client/cli/search/filter.h"
+#include "client/cli/search/select_pages.h"
 #include "raft_fsm/base/limits.h"
 #include "raft_fsm/command/queries/operate.h"
 #include "raft_fsm/view/error_kind.h"
@@ -29,23 +30,47 @@ static uint32_t limit = 50;
     }
 
 struct search {
-    struct scan scan;
+    struct kth_client *client;
     struct job_ranking ranking; /* Has one extra place, which shows whether more jobs match. */
     uint32_t count;             /* The number of jobs to show. */
 };
 
-/* Fills the ranking through scan.take. After CLI_OK, the caller must call search_end(). */
+/* Ranks the matches by their last change, newest first, or else by their start, oldest first. */
+static enum kth_status rank(struct search *search, const struct filter *filter)
+{
+    const bool newest = search->ranking.newest;
+    struct select_pages pages = {
+        .client = search->client,
+        .query = {.where = filter_selection(filter), .rows = ROWS_FOUND, .newest = newest},
+        .shows_progress = true,
+    };
+    struct kth_job job;
+    struct slice record;
+    /* The first page is small, because it usually fills the ranking. */
+    pages.query.limit = limit < KTH_PAGE_MAX / 10 ? KTH_PAGE_MAX / 10 : limit;
+    while (select_pages_next(&pages)) {
+        while (select_pages_job(&pages, &job, &record)) {
+            const uint64_t at_ms = newest ? job_since_ms(&job) : job.started_at_ms;
+            if (filter_matches_error(filter, &job)) {
+                job_ranking_add(&search->ranking, &job, at_ms, record);
+            }
+        }
+        const struct job_rank *last = job_ranking_last(&search->ranking);
+        /* Older jobs cannot enter the full ranking, so the leader need not search or send them. */
+        if (newest && last != NULL) pages.query.where.by.since_ms = last->at_ms;
+        pages.query.limit = KTH_PAGE_MAX;
+    }
+    return select_pages_end(&pages);
+}
+
+/* Fills the ranking. After CLI_OK, the caller must call search_end(). */
 static int search_begin(struct cli *cli, struct search *search, unsigned states, bool newest)
 {
-    struct scan *scan = &search->scan;
-    if (!filter_read(cli, states, states, &scan->filter) || !cli_connect(cli)) return CLI_USAGE;
+    struct filter filter;
+    if (!filter_read(cli, states, states, &filter) || !cli_connect(cli)) return CLI_USAGE;
     if (!job_ranking_init(&search->ranking, limit + 1, newest)) (void)output_check_alloc(NULL);
-    scan->client = cli->client;
-    scan->context = search;
-    scan->filter.by.newest = newest;
-    scan->page_size = limit < KTH_PAGE_MAX / 10 ? KTH_PAGE_MAX / 10 : limit;
-    scan->wants_args = true;
-    enum kth_status status = scan_all(scan);
+    search->client = cli->client;
+    enum kth_status status = rank(search, &filter);
     if (status != KTH_OK) {
         job_ranking_release(&search->ranking);
         return cli_failed(cli, cli->command->name, status);
@@ -84,7 +109,7 @@ static void rows_print(const struct search *search, struct table *table)
         const struct kth_job job = job_at(search, i);
         if (job.args.size + UTF8_CHAR_MAX > KTH_FIND_ARGS_MAX) missing_args_add(&missing, i, &job);
     }
-    missing_args_fetch(&missing, search->scan.client, table, ARGS_COLUMN);
+    missing_args_fetch(&missing, search->client, table, ARGS_COLUMN);
     table_print(table);
 }
 
@@ -112,15 +137,6 @@ static int search_end(const struct cli *cli, struct search *search)
 
 /* ---- search ---- */
 
-static void take_newest(void *context, const struct kth_job *job, struct slice record)
-{
-    struct search *search = context;
-    job_ranking_add(&search->ranking, job, job_since_ms(job), record);
-    const struct job_rank *last = job_ranking_last(&search->ranking);
-    /* Older jobs cannot enter the full ranking, so the leader need not search or send them. */
-    if (last != NULL) search->scan.filter.by.since_ms = last->at_ms;
-}
-
 static void search_print(const struct search *search)
 {
     struct table table;
@@ -144,7 +160,7 @@ static void search_print(const struct search *search)
 
 static int search_run(struct cli *cli)
 {
-    struct search search = {.scan.take = take_newest};
+    struct search search = {};
     if (!cli_flags(cli)) return CLI_USAGE;
     if (cli->argc + cli_given(cli, "text") > 1) {
         return cli_usage(cli, "give only one text, and quote it if it contains spaces");
@@ -180,12 +196,6 @@ struct runner {
     uint32_t pid;
 };
 
-static void take_longest(void *context, const struct kth_job *job, struct slice record)
-{
-    struct search *search = context;
-    job_ranking_add(&search->ranking, job, job->started_at_ms, record);
-}
-
 static void runner_match(struct runner *runner, const struct kth_session_list *list)
 {
     for (size_t i = 0; i < list->count && runner->name == NULL; i++) {
@@ -200,7 +210,7 @@ static void runner_match(struct runner *runner, const struct kth_session_list *l
 /* Looks up the worker of each job. A user who may not list the workers still gets the jobs. */
 static void runners_fetch(const struct search *search, struct runner *runners)
 {
-    struct kth_client *client = search->scan.client;
+    struct kth_client *client = search->client;
     struct kth_session_list *list = NULL;
     for (uint32_t i = 0; i < search->count; i++) {
         runners[i].session = job_at(search, i).session;
@@ -263,7 +273,7 @@ static void running_print(const struct search *search, const struct runner *runn
 static int running_run(struct cli *cli)
 {
     static struct runner runners[KTH_PAGE_MAX];
-    struct search search = {.scan.take = take_longest};
+    struct search search = {};
     int code = cli_read(cli) ? search_begin(cli, &search, STATE(EXECUTING), false) : CLI_USAGE;
     if (code != CLI_OK) return code;
     if (search.count > 0) runners_fetch(&search, runners);

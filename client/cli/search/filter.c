@@ -191,31 +191,11 @@ static bool has_same_error(const struct kth_job *job, struct slice given)
                                     is_shown_as(error_row_line(reason), given));
 }
 
-bool filter_may_match(const struct filter *filter, const struct kth_job *job)
-{
-    const struct query_search *by = &filter->by;
-    uint64_t at_ms = job_since_ms(job);
-    if ((filter->states >> job->state & 1) == 0 || !job_may_match(by, job)) return false;
-    if (at_ms < by->since_ms || (by->until_ms != 0 && at_ms >= by->until_ms)) return false;
-    return filter_matches_error(filter, job);
-}
-
 bool filter_matches_error(const struct filter *filter, const struct kth_job *job)
 {
     if (filter->same_error.size > 0 && !has_same_error(job, filter->same_error)) return false;
     if (filter->error.size == 0) return true;
     return job->error_count > 0 && contains_pattern(job_last_error(job), filter->error);
-}
-
-struct slice filter_text(const struct filter *filter)
-{
-    struct slice longest = filter->by.text;
-    if (longest.size > 0) return longest;
-    for (struct slice pattern = filter->error; pattern.size > 0;) {
-        const struct slice literal = next_literal(&pattern);
-        if (literal.size > longest.size) longest = literal;
-    }
-    return longest;
 }
 
 struct job_selection filter_selection(const struct filter *filter)

@@ -67,12 +67,6 @@ bool filter_matches_error(const struct filter *filter, const struct kth_job *job
 /* Warns that a text was compared only with ids in @queue, unless its name is empty. */
 void filter_warn_of_hidden(const struct filter *filter, struct slice queue);
 
-/* Returns true if @job meets every condition, except for the text, which needs the full job. */
-bool filter_may_match(const struct filter *filter, const struct kth_job *job);
-
-/* Returns a text that every matching job contains, which can be empty. */
-struct slice filter_text(const struct filter *filter);
-
 /* Stands for an empty error, because a filter cannot be empty. */
 #define ERROR_BLANK "(no message)"
 

@@ -4,6 +4,12 @@
 
 #include "rpc/api/bulk/list.h"
 
+struct job_filter {
+    struct query_search by; /* State 0 matches any state. Limit, cursor and order are unused. */
+    struct kth_id batch;    /* Only members of this batch. The zero id disables this condition. */
+    bool any_case;          /* Case-insensitive text search; see struct query_find. */
+};
+
 /* Reads a filter from the query string, except for the `batch` parameter. */
 void job_filter_read(const struct api_request *request, struct job_filter *filter_out,
                      struct field_error *fault);
@@ -12,16 +18,19 @@ void job_filter_read(const struct api_request *request, struct job_filter *filte
  * request was rejected. */
 bool job_list_filter(struct api_request *request, struct job_filter *filter_out);
 
-/* Sets @fault if @filter combines a batch with a search by text, error, session or time. The query
- * for batch members does not support those conditions. */
+/* Sets @fault if @filter combines a batch with a search by text, error, session or time. */
 void job_filter_check(const struct job_filter *filter, struct field_error *fault);
 
 /* Returns the selection of the jobs in @states that match the rest of @filter. */
 struct job_selection job_filter_selection(const struct job_filter *filter, unsigned states);
 
-/* Configures @list to return the jobs that match @filter. Returns false if the list's cursor is
- * invalid for this filter. */
-bool job_list_set(struct list *list, const struct job_filter *filter);
+/* Returns the selection for a list or a search with @filter. With a text, also restricts the call of
+ * @request to the queues that the user may inspect. */
+struct job_selection job_list_selection(struct api_request *request,
+                                        const struct job_filter *filter);
+
+/* Responds with the jobs that match @filter. */
+void job_list_run(struct list *list, const struct job_filter *filter);
 
 /* Adds the `task` filter, unless it is empty. Sets @fault if @filter also has a `worker`. */
 void job_filter_set_task(struct job_filter *filter, struct slice task, struct field_error *fault);

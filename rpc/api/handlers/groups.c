@@ -16,20 +16,20 @@ static void encode_groups(struct list *list, struct buffer *to)
     command_encode_query_groups(to, &query);
 }
 
-static enum list_step decode_groups(struct list *list, const struct call *call)
+static bool decode_groups(struct list *list, const struct call *call)
 {
     struct reader reader;
     struct group_totals totals;
     struct group_row row;
     reader_init(&reader, call->body);
-    if (!group_totals_next(&reader, &totals)) return LIST_MALFORMED;
+    if (!group_totals_next(&reader, &totals)) return false;
     for (uint16_t left = read_u16(&reader); left > 0; left--) {
-        if (!group_row_next(&reader, &row)) return LIST_MALFORMED;
+        if (!group_row_next(&reader, &row)) return false;
         group_json(&list->out, &row);
         list_row_end(list);
     }
     list_set_cursor(list, read_slice16(&reader));
-    return reader_done(&reader) ? LIST_PAGE : LIST_MALFORMED;
+    return reader_done(&reader);
 }
 
 static void add_totals(struct list *list)

@@ -4,54 +4,57 @@
 #include <stdlib.h>
 
 #include "rpc/api/bulk/job_list.h"
+#include "rpc/api/bulk/select_call.h"
 #include "rpc/api/routes.h"
 #include "rpc/client/bulk/error_ranking.h"
 #include "rpc/client/os.h"
 #include "rpc/json/reports/error_json.h"
 
 struct errors {
-    struct list list;
+    struct query_select query;
     uint64_t until_ms;
     struct error_ranking ranking; /* Paging stops if another page might not fit. */
 };
 
-static void errors_free(void *handler_state)
+static bool take_rows(struct errors *errors, struct slice rows)
 {
-    struct errors *errors = handler_state;
-    list_release(&errors->list);
-    free(errors);
+    struct reader reader;
+    struct error_row row;
+    reader_init(&reader, rows);
+    while (reader_left(&reader) > 0) {
+        if (!error_row_next(&reader, &row) || !error_ranking_add(&errors->ranking, &row)) {
+            return false;
+        }
+    }
+    return true;
 }
 
-static void take_error(struct list *list, const struct error_row *row)
-{
-    struct errors *errors = list->request->handler_state;
-    if (!error_ranking_add(&errors->ranking, row)) list->failed = true;
-}
-
-static void respond(struct errors *errors)
+static void respond(struct api_request *request, struct errors *errors)
 {
     error_ranking_sort(&errors->ranking, ERROR_RANKING_MAX);
-    struct json_out *out = api_object(errors->list.request);
+    struct json_out *out = api_object(request);
     json_add_array(out, "errors");
     for (size_t i = 0; i < errors->ranking.count; i++) {
         error_row_json(out, &errors->ranking.top[i]->row);
     }
     json_close_array(out);
-    api_put_cursor(out, errors->list.cursor);
-    api_respond_object(errors->list.request, 200);
+    api_put_cursor(out, errors->query.cursor);
+    api_respond_object(request, 200);
 }
 
-static void on_page(struct list *list, bool good)
+static void on_page(struct api_request *request)
 {
-    struct api_request *request = list->request;
     struct errors *errors = request->handler_state;
-    if (!good) {
-        if (!api_reject_if_call_failed(request)) api_reject_bad_result(request);
-    } else if (list->ended || errors->ranking.count > ERROR_RANKING_MAX - KTH_ERROR_GROUPS_MAX ||
+    struct select_result page;
+    if (!select_call_read(request, &errors->query, &page)) return;
+    if (!take_rows(errors, page.rows)) {
+        api_reject_bad_result(request);
+    } else if (page.cursor.size == 0 ||
+               errors->ranking.count > ERROR_RANKING_MAX - KTH_ERROR_GROUPS_MAX ||
                os_now_ms() >= errors->until_ms) {
-        respond(errors);
+        respond(request, errors);
     } else {
-        list_run(list);
+        select_call_send(request, &errors->query, on_page);
     }
 }
 
@@ -59,29 +62,16 @@ void errors_list(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
     struct job_filter filter;
-    struct slice cursor;
-    uint32_t limit;
     if (!job_list_filter(request, &filter)) return;
-    bool by_type = api_flag(request, "by_type", &fault);
-    api_page(request, &limit, &cursor, &fault);
+    struct query_select query = {
+        .where = job_list_selection(request, &filter),
+        .rows = api_flag(request, "by_type", &fault) ? ROWS_ERROR_TYPES : ROWS_ERRORS,
+    };
+    api_page(request, &query.limit, &query.cursor, &fault);
     if (api_reject_if_invalid(request, &fault)) return;
-    struct errors *errors = api_state_alloc(request, sizeof *errors, errors_free);
+    struct errors *errors = api_state_alloc(request, sizeof *errors, free);
     if (errors == NULL) return;
-    struct list *list = &errors->list;
-    *list = (struct list){.request = request,
-                          .limit = 1,
-                          .take_error = take_error,
-                          .by_type = by_type,
-                          .on_page = on_page};
-    buffer_init(&list->body, REQUEST_RESPONSE_MAX);
-    request->list = list;
+    errors->query = query;
     errors->until_ms = api_run_until(request, API_RUN_MS);
-    list_set_cursor(list, cursor);
-    list->ended = false;
-    if (job_list_set(list, &filter)) {
-        list_run(list);
-    } else {
-        api_reject(request, KTH_ERR_INVALID, "cursor",
-                   "cursor: expected the cursor of the previous page of this list");
-    }
+    select_call_send(request, &errors->query, on_page);
 }

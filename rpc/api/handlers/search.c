@@ -1,13 +1,12 @@
 /* search.c - GET /v1/jobs/search, which finds jobs across states and queues, sorted by their last
- * change. In this file, a "list" is the jobs of one queue that are in one state. The state machine
- * searches one list at a time, newest or oldest first. This handler merges the results for up to
- * two seconds and keeps the first `limit` jobs. */
+ * change. The state machine returns the matches by queue and state, newest or oldest first. This
+ * handler merges the pages for up to two seconds and keeps the first `limit` jobs. A second scan
+ * counts the matches that the first scan has skipped. */
 #include <stdlib.h>
 
 #include "raft_fsm/base/limits.h"
-#include "raft_fsm/command/command.h"
-#include "raft_fsm/command/result.h"
 #include "rpc/api/bulk/job_list.h"
+#include "rpc/api/bulk/select_call.h"
 #include "rpc/api/routes.h"
 #include "rpc/client/bulk/job_ranking.h"
 #include "rpc/client/os.h"
@@ -19,24 +18,16 @@
 
 struct search {
     struct api_request *request;
-    struct job_filter filter; /* State 0 matches any state. */
+    struct job_selection where; /* As requested. */
+    struct query_select query;  /* The current scan. */
     bool counts;
     bool has_mark;
     struct job_rank mark; /* The last row of the previous page. */
     uint64_t until_ms;
-
-    /* The scan position: a page of queues, the current queue, and the current state. */
-    struct buffer page;
-    struct reader rows;
-    uint16_t left;
-    struct queue_row queue;
-    uint8_t state;
-    /* No more rows are needed from this queue and state, only the number of matches. */
-    bool counting;
-    size_t cursor_size;
-    uint8_t cursor[CURSOR_BYTES_MAX];
-
-    uint64_t matches[KTH_JOB_STATE_COUNT];
+    bool has_page;
+    bool is_narrowed;                      /* The first scan has skipped some of the time range. */
+    uint64_t found[KTH_JOB_STATE_COUNT];   /* The matches of the first scan. */
+    uint64_t counted[KTH_JOB_STATE_COUNT]; /* The matches of the second scan. */
     struct job_ranking ranking;
 };
 
@@ -44,25 +35,37 @@ static void search_free(void *handler_state)
 {
     struct search *search = handler_state;
     job_ranking_release(&search->ranking);
-    buffer_release(&search->page);
     free(search);
 }
 
 /* ---- Merging results ---- */
 
-static void keep(struct search *search, const struct kth_job *job, struct slice record)
+static bool keep_rows(struct search *search, struct slice rows)
 {
-    const struct job_rank rank = {job_since_ms(job), job->seq};
-    if (search->has_mark && !job_ranking_is_before(&search->ranking, search->mark, rank)) return;
-    job_ranking_add(&search->ranking, job, rank.at_ms, record);
+    struct reader reader;
+    struct selected_job row;
+    struct kth_job job;
+    reader_init(&reader, rows);
+    while (reader_left(&reader) > 0) {
+        if (!selected_job_next(&reader, &row) ||
+            kth_job_decode(row.record.data, row.record.size, &job) != KTH_OK) {
+            return false;
+        }
+        const struct job_rank rank = {job_since_ms(&job), job.seq};
+        if (!search->has_mark || job_ranking_is_before(&search->ranking, search->mark, rank)) {
+            job_ranking_add(&search->ranking, &job, rank.at_ms, row.record);
+        }
+    }
+    return true;
 }
 
-/* Returns true if the result is full and a job with time @at_ms sorts after its last row. The
- * search can then skip the remaining jobs of the current queue and state. */
-static bool is_past_last(const struct search *search, uint64_t at_ms)
+/* Excludes the jobs that are older than @at_ms or, unless @excludes_older is set, newer. */
+static void narrow(struct search *search, uint64_t at_ms, bool excludes_older)
 {
-    const struct job_rank *last = job_ranking_last(&search->ranking);
-    return last != NULL && (search->ranking.newest ? at_ms < last->at_ms : at_ms > last->at_ms);
+    struct query_search *by = &search->query.where.by;
+    if (excludes_older && at_ms > by->since_ms) by->since_ms = at_ms;
+    if (!excludes_older && (by->until_ms == 0 || at_ms < by->until_ms)) by->until_ms = at_ms + 1;
+    search->is_narrowed = true;
 }
 
 /* ---- Response ---- */
@@ -71,7 +74,10 @@ static void put_counts(const struct search *search, struct json_out *out)
 {
     json_add_object(out, "counts");
     for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
-        json_add_u64(out, kth_job_state_text(state), search->matches[state]);
+        /* The second scan can have run out of time, or have omitted the state. */
+        const uint64_t found = search->found[state];
+        const uint64_t counted = search->counted[state];
+        json_add_u64(out, kth_job_state_text(state), found > counted ? found : counted);
     }
     json_close_object(out);
 }
@@ -106,185 +112,52 @@ static void respond(struct search *search, bool is_whole)
     api_respond_object(search->request, 200);
 }
 
-/* ---- Scanning each queue and state ---- */
+/* ---- Scanning ---- */
 
-static void advance(struct search *search);
-
-static void send_query(struct search *search, void (*then)(struct api_request *request))
+/* Prepares the next page of the first scan. Once the ranking is full, the scan leaves each queue and
+ * state at the first job that cannot enter the ranking. */
+static void continue_rows(struct search *search)
 {
-    search->request->handles_errors = true;
-    api_call(search->request, then);
+    const struct job_rank *last = job_ranking_last(&search->ranking);
+    search->query.limit = KTH_PAGE_MAX;
+    if (last == NULL) return;
+    narrow(search, last->at_ms, search->ranking.newest);
+    search->query.trusts_order = true;
 }
 
-/* Returns true if the filter has conditions besides queue and state. In that case the search must
- * count the matches, instead of using each queue's job counts. */
-static bool has_extra_conditions(const struct search *search)
+/* Prepares the second scan. Returns false if the response needs none. */
+static bool begin_counts(struct search *search)
 {
-    const struct query_search *by = &search->filter.by;
-    return by->worker.size + by->tag.size + by->group.size + by->text.size + by->error.size > 0 ||
-           by->since_ms + by->until_ms > 0 || !kth_id_is_zero(&by->session);
+    if (!search->counts || search->query.rows == ROWS_NONE) return false;
+    search->query = (struct query_select){.where = search->where, .rows = ROWS_NONE};
+    search->query.where.states = STATES_ALL & ~(search->is_narrowed ? 0u : search->where.states);
+    return search->query.where.states != 0;
 }
 
-/* Stops collecting rows from the current queue and state. Then counts the matches there, if that is
- * needed, or moves on to the next state. */
-static void end_list(struct search *search)
-{
-    search->cursor_size = 0;
-    bool counts = search->counts && !search->counting && has_extra_conditions(search);
-    if (search->counts && !has_extra_conditions(search)) {
-        search->matches[search->state] += search->queue.counts[search->state];
-    }
-    search->counting = counts;
-    if (!counts) search->state++;
-}
-
-static bool read_found(struct search *search, struct slice body)
-{
-    struct reader reader;
-    struct kth_job job;
-    bool ends = false;
-    reader_init(&reader, body);
-    for (uint16_t left = read_u16(&reader); left > 0; left--) {
-        struct slice record = read_slice32(&reader);
-        if (kth_job_decode(record.data, record.size, &job) != KTH_OK) return false;
-        keep(search, &job, record);
-        ends = is_past_last(search, job_since_ms(&job));
-    }
-    uint32_t matches = read_u32(&reader);
-    struct slice cursor = read_slice16(&reader);
-    if (!reader_done(&reader) || cursor.size > sizeof search->cursor) return false;
-    if (search->counting) search->matches[search->state] += matches;
-    search->cursor_size = cursor.size;
-    if (cursor.size > 0) memcpy(search->cursor, cursor.data, cursor.size);
-    if (cursor.size == 0 || ends) end_list(search);
-    return true;
-}
-
-static void on_found(struct api_request *request)
+static void on_page(struct api_request *request)
 {
     struct search *search = request->handler_state;
-    const struct call *call = &request->upstream.call;
-    if (call->status == KTH_ERR_NOT_FOUND) {
-        search->state = KTH_JOB_STATE_COUNT; /* The queue was just deleted. */
-    } else if (call->status != KTH_OK) {
-        api_reject(request, call->status, NULL, call->message);
+    struct select_result page;
+    if (request->upstream.call.status == KTH_ERR_NOT_FOUND && search->has_page) {
+        respond(search, true); /* The queue was just deleted. */
         return;
-    } else if (!read_found(search, call->body)) {
+    }
+    if (!select_call_read(request, &search->query, &page)) return;
+    if (!keep_rows(search, page.rows)) {
         api_reject_bad_result(request);
         return;
     }
-    advance(search);
-}
-
-static void query_list(struct search *search)
-{
-    struct query_find query = {.search = search->filter.by};
-    query.search.limit = search->counting ? 0 : search->ranking.limit;
-    query.search.state = search->state;
-    query.search.newest = search->ranking.newest;
-    query.search.queue = search->queue.name;
-    query.search.cursor = slice_of(search->cursor, search->cursor_size);
-    uint64_t mark_ms = search->mark.at_ms;
-    /* Include jobs with the same time as the cursor. keep() drops those that the previous page
-     * returned. */
-    if (search->has_mark && !search->counting) {
-        uint64_t until_ms = query.search.until_ms;
-        if (search->ranking.newest && (until_ms == 0 || mark_ms < until_ms)) {
-            query.search.until_ms = mark_ms + 1;
-        } else if (!search->ranking.newest && mark_ms > query.search.since_ms) {
-            query.search.since_ms = mark_ms;
-        }
+    const bool has_rows = search->query.rows != ROWS_NONE;
+    for (int state = 1; state < KTH_JOB_STATE_COUNT; state++) {
+        (has_rows ? search->found : search->counted)[state] += page.counts[state];
     }
-    command_encode_query_find(api_command(search->request), &query);
-    send_query(search, on_found);
-}
-
-/* ---- Queues ---- */
-
-static void on_queues(struct api_request *request)
-{
-    struct search *search = request->handler_state;
-    const struct call *call = &request->upstream.call;
-    struct queue_result one;
-    buffer_clear(&search->page);
-    if (api_reject_if_call_failed(request)) return;
-    if (search->filter.by.queue.size == 0) {
-        buffer_put(&search->page, call->body.data, call->body.size);
-    } else if (queue_result_decode(call->body, &one) == KTH_OK) {
-        /* Treat the single queue as a page with one row. */
-        buffer_put_u16(&search->page, 1);
-        queue_row_encode(&search->page, &one.row);
-        buffer_put_slice16(&search->page, slice_of(NULL, 0));
-    }
-    if (search->page.failed || search->page.size == 0) {
-        api_reject_bad_result(request);
-        return;
-    }
-    reader_init(&search->rows, buffer_slice(&search->page));
-    search->left = read_u16(&search->rows);
-    search->state = KTH_JOB_STATE_COUNT;
-    advance(search);
-}
-
-static void query_queues(struct search *search, struct slice cursor)
-{
-    const struct query_page page = {
-        .limit = KTH_PAGE_MAX, .cursor = cursor, .only_inspectable = true};
-    const struct command_queue_name one = {.queue = search->filter.by.queue};
-    struct buffer *command = api_command(search->request);
-    if (one.queue.size > 0) {
-        command_encode_queue_name(command, QUERY_QUEUE, &one);
+    search->has_page = true;
+    if (has_rows && page.cursor.size > 0) continue_rows(search);
+    const bool is_whole = page.cursor.size == 0 && !begin_counts(search);
+    if (is_whole || os_now_ms() >= search->until_ms) {
+        respond(search, is_whole);
     } else {
-        command_encode_query_page(command, QUERY_QUEUES, &page);
-    }
-    send_query(search, on_queues);
-}
-
-/* Returns true if the search needs the jobs of the current queue and state, not only their
- * number. */
-static bool needs_rows(const struct search *search)
-{
-    uint8_t state = search->filter.by.state;
-    return state == 0 || state == search->state;
-}
-
-/* Advances to the next queue and state that has any jobs. Returns false at the end of the page of
- * queues. */
-static bool next_list(struct search *search)
-{
-    for (;;) {
-        for (; search->state < KTH_JOB_STATE_COUNT; search->state++) {
-            bool has_jobs = search->queue.counts[search->state] > 0;
-            if (has_jobs && (needs_rows(search) || search->counts)) return true;
-        }
-        if (search->left == 0 || !queue_row_next(&search->rows, &search->queue)) return false;
-        search->left--;
-        search->state = 1;
-        search->cursor_size = 0;
-        search->counting = false;
-    }
-}
-
-static void advance(struct search *search)
-{
-    while (next_list(search)) {
-        if (os_now_ms() >= search->until_ms) {
-            respond(search, false);
-            return;
-        }
-        if (needs_rows(search) || search->counting) {
-            query_list(search);
-            return;
-        }
-        end_list(search); /* Only the count is needed. */
-    }
-    struct slice cursor = read_slice16(&search->rows);
-    if (!reader_done(&search->rows)) {
-        api_reject_bad_result(search->request);
-    } else if (cursor.size > 0) {
-        query_queues(search, cursor);
-    } else {
-        respond(search, true);
+        select_call_send(request, &search->query, on_page);
     }
 }
 
@@ -311,13 +184,14 @@ static void read_order(struct search *search, struct slice cursor, struct field_
 void jobs_search(struct api_request *request)
 {
     struct field_error fault = {.status = KTH_OK};
+    struct job_filter filter;
     struct slice cursor;
     uint32_t limit;
     struct search *search = api_state_alloc(request, sizeof *search, search_free);
     if (search == NULL) return;
     search->request = request;
-    buffer_init(&search->page, KTH_RESULT_BYTES_MAX);
-    job_filter_read(request, &search->filter, &fault);
+    job_filter_read(request, &filter, &fault);
+    filter.any_case = true;
     api_page(request, &limit, &cursor, &fault);
     if (limit > ROWS_MAX) limit = ROWS_MAX;
     search->counts = api_flag(request, "counts", &fault);
@@ -327,7 +201,14 @@ void jobs_search(struct api_request *request)
         field_error_set(&fault, KTH_ERR_NOMEM, NULL, "out of memory");
     }
     if (api_reject_if_invalid(request, &fault)) return;
-    if (search->filter.by.text.size > 0) request->upstream.call.accepts_hidden = false;
+    search->where = job_list_selection(request, &filter);
+    /* The first page is small, because it usually fills the ranking. */
+    search->query = (struct query_select){.where = search->where,
+                                          .rows = ROWS_FOUND,
+                                          .newest = search->ranking.newest,
+                                          .limit = ROWS_MAX};
+    /* The jobs with the time of the mark stay, and keep_rows() drops those of the previous page. */
+    if (search->has_mark) narrow(search, search->mark.at_ms, !search->ranking.newest);
     search->until_ms = api_run_until(request, API_RUN_MS);
-    query_queues(search, slice_of(NULL, 0));
+    select_call_send(request, &search->query, on_page);
 }

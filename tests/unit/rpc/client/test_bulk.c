@@ -1,11 +1,9 @@
-/* test_bulk.c - Merging search results, adding up errors, the scans of a retry by filter, and
- * skipping the queues without a match. */
+/* test_bulk.c - Merging search results, adding up errors, and the scans of a retry by filter. */
 #include "raft_fsm/command/command.h"
 #include "raft_fsm/command/job_options.h"
 #include "rpc/client/bulk/bulk_scan.h"
 #include "rpc/client/bulk/error_ranking.h"
 #include "rpc/client/bulk/job_ranking.h"
-#include "rpc/client/bulk/lookahead.h"
 #include "tests/support/test.h"
 
 /* Ranks @jobs, in which each id is a letter and each time a digit, and keeps three of them. */
@@ -148,61 +146,4 @@ TEST(at_level_10_a_list_of_retries_is_strict_only_for_jobs_that_are_not_discarde
     assert_false(command_drop_report(&lists[1]));
     buffer_release(&lists[0]);
     buffer_release(&lists[1]);
-}
-
-/* A page without rows and without a cursor. */
-static const struct call no_match = {.status = KTH_OK, .body = {(const uint8_t *)"\0\0\0\0", 4}};
-
-TEST(a_scan_looks_ahead_by_an_eighth_of_its_misses)
-{
-    struct lookahead lookahead = {.misses = 15};
-    assert_int_equal(lookahead_open(&lookahead), 0);
-    lookahead_count(&lookahead, &no_match);
-    assert_int_equal(lookahead_open(&lookahead), 2);
-    assert_int_equal(lookahead_open(&lookahead), 0);
-    lookahead = (struct lookahead){.misses = 100000};
-    assert_int_equal(lookahead_open(&lookahead), LOOKAHEAD_QUEUES_MAX);
-}
-
-TEST(a_queue_is_skipped_only_if_its_probe_has_reached_the_end_without_a_match)
-{
-    const struct call probes[] = {
-        no_match,
-        {.status = KTH_OK, .body = slice_of("\1\0\0\0", 4)},  /* A row. */
-        {.status = KTH_OK, .body = slice_of("\0\0\1\0c", 5)}, /* A cursor. */
-        {.status = KTH_OK, .body = slice_of("\0\0", 2)},
-        {.status = KTH_ERR_REFUSED, .body = no_match.body},
-        no_match,
-    };
-    struct lookahead lookahead = {.misses = 64};
-    assert_int_equal(lookahead_open(&lookahead), 8);
-    for (uint32_t i = 0; i < 6; i++) {
-        lookahead_record(&lookahead, i, &probes[i]);
-    }
-    for (uint32_t i = 0; i < 9; i++) {
-        assert_int_equal(lookahead_skips(&lookahead), i == 0 || i == 5);
-    }
-}
-
-TEST(a_window_skips_only_its_own_queues)
-{
-    struct lookahead lookahead = {.misses = 100000};
-    for (uint32_t empty = 0; empty < LOOKAHEAD_QUEUES_MAX; empty++) {
-        assert_int_equal(lookahead_open(&lookahead), LOOKAHEAD_QUEUES_MAX);
-        lookahead_record(&lookahead, empty, &no_match);
-        for (uint32_t i = 0; i < 2 * LOOKAHEAD_QUEUES_MAX; i++) {
-            assert_int_equal(lookahead_skips(&lookahead), i == empty);
-        }
-    }
-    assert_int_equal(lookahead.misses, 100000 + LOOKAHEAD_QUEUES_MAX);
-}
-
-TEST(a_probe_does_not_count_for_the_next_pass)
-{
-    struct lookahead lookahead = {.misses = 64};
-    assert_int_equal(lookahead_open(&lookahead), 8);
-    lookahead_record(&lookahead, 0, &no_match);
-    lookahead_close(&lookahead);
-    assert_int_equal(lookahead_open(&lookahead), 8);
-    assert_false(lookahead_skips(&lookahead));
 }
