@@ -141,6 +141,13 @@ class StatesTest(ApiTest):
             self.finish(verb, self.start(verb, ["available"]))
             self.assertEqual(self.show(cleanup)["state"], "available")
 
+    def test_a_request_ends_with_its_run_time_even_if_its_pages_take_longer_than_their_commands(self):
+        # A page searches at most 8 MiB of text.
+        store(60, queue=self.queue, args="x" * 500000 + "needle")
+        first = self.step("cancel", {"where": {"queue": self.queue, "state": "available", "text": "needle", "any_case": True}})
+        self.assertLess(first["done"], 20)
+        self.assertEqual(self.finish("cancel", first), (60, 0))
+
     def test_a_token_of_the_previous_release_gets_advice(self):
         body = b'{"where":{"state":"available"}}'
         token = (1800000000000).to_bytes(6, "little") + b"\3\20\6\0cancel" + len(body).to_bytes(4, "little") + body
