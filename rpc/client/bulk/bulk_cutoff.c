@@ -2,6 +2,7 @@
 
 #include "raft_fsm/command/job_options.h"
 #include "rpc/client/values/job_match.h"
+#include "rpc/client/values/redrive_rules.h"
 
 static bool is_selected(const struct bulk_request *request, uint8_t state)
 {
@@ -24,7 +25,8 @@ struct job_selection bulk_cutoff_selection(const struct bulk_request *request,
     if (has_own_cancels(request, pass)) where.by.until_ms = 0;
     if (bulk_pass_is_sweep(pass)) return where;
     where.seq_max = cutoff->seq;
-    if (bulk_pass_is_repeat(pass) || (where.states & request->where.states) == 0) {
+    bool seeks_moved = pass->purpose == PASS_REPEAT || pass->purpose == PASS_CLOSING;
+    if (seeks_moved || (where.states & request->where.states) == 0) {
         where.moved_after = cutoff->order;
     }
     return where;
@@ -98,12 +100,19 @@ static bool sweep_takes(const struct bulk_request *request, const struct cluster
     return !has_arrived_since(job, earlier, false);
 }
 
+/* Returns true if the move or redrive @request leaves @job in its queue. */
+static bool stays(const struct bulk_request *request, const struct kth_job *job)
+{
+    return slice_equal(redrive_target(job, request->change.queue),
+                       slice_of(job->queue.data, job->queue.size));
+}
+
 bool bulk_cutoff_takes(const struct bulk_request *request, const struct cluster_position *cutoff,
                        const struct bulk_pass *pass, const struct kth_job *job, uint64_t order)
 {
     const uint32_t earlier = events_before(cutoff, job, order);
     if (bulk_pass_is_sweep(pass)) return sweep_takes(request, cutoff, pass, job, earlier);
-    if (job->seq > cutoff->seq) return false;
+    if (job->seq > cutoff->seq || (pass->purpose == PASS_HELD && stays(request, job))) return false;
     if (has_own_cancels(request, pass) && !was_in_time(request, job, earlier)) return false;
     /* A job can join another list without an event, for example when its retry becomes due. */
     bool is_unchanged = order <= cutoff->order || (earlier == job->history_count && earlier > 0);

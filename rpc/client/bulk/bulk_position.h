@@ -16,8 +16,8 @@ struct bulk_position {
     struct cluster_position cutoff; /* Zero until the first page has arrived. */
     uint8_t scan_flags;             /* Those of struct bulk_scan, while the run is paused. */
     uint8_t pass;
-    uint8_t repeats;         /* How often the closing pass has finished. */
-    bool must_repeat;        /* The closing pass has found a job, or may have missed one. */
+    uint8_t repeats;         /* How often the current pass has finished. */
+    bool must_repeat;        /* The pass has found a job, or may have missed one. */
     uint64_t pass_order;     /* The cluster's order stamp at the first page of the pass. */
     uint64_t previous_order; /* That of the closing pass before this one. */
     uint64_t dependents;     /* The most that an earlier run has counted. */

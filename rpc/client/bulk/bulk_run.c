@@ -108,7 +108,9 @@ static void encode_page(const struct bulk_run *run, struct call *call)
         .limit = ACTION_PLAN_JOBS_MAX,
         .cursor = slice_of(run->next_page.bytes, run->next_page.size),
     };
-    if (run->position.repeats > 0) query.where.moved_after = run->position.previous_order;
+    if (run->position.repeats > 0 && pass->purpose == PASS_CLOSING) {
+        query.where.moved_after = run->position.previous_order;
+    }
     call->accepts_hidden = run->request.accepts_hidden;
     command_encode_query_select(&call->command, &query);
 }
@@ -156,9 +158,8 @@ static void plan_redrive(struct bulk_run *run, const struct kth_job *job)
     struct buffer command;
     const size_t planned = run->scan.plan.count;
     buffer_init(&command, KTH_COMMAND_BYTES_MAX);
-    if (redrive_encode(job, run->request.change.queue, &command)) {
-        need_memory(run, bulk_scan_add(&run->scan, pass_of(run), job));
-    }
+    (void)redrive_encode(job, run->request.change.queue, &command);
+    need_memory(run, bulk_scan_add(&run->scan, pass_of(run), job));
     if (run->scan.plan.count > planned) buffer_put_slice16(&run->redrives, buffer_slice(&command));
     need_memory(run, !command.failed && !run->redrives.failed);
     buffer_release(&command);
@@ -171,6 +172,9 @@ static void take_job(struct bulk_run *run, const struct kth_job *job,
     const struct bulk_pass *pass = pass_of(run);
     if (!bulk_cutoff_takes(request, &run->position.cutoff, pass, job, row->order)) return;
     if (request->matches != NULL && !request->matches(request->context, job)) return;
+    if (request->verb == BULK_REDRIVE && redrive_target(job, request->change.queue).size == 0) {
+        return;
+    }
     /* An earlier page may have counted a job that has moved during the pass. */
     if (request->is_dry && row->order > run->position.pass_order) return;
     if (request->visit != NULL) request->visit(request->context, job);
@@ -374,12 +378,11 @@ static void take_error(struct bulk_run *run, const struct planned_job *job, cons
 
 static void take_commands(struct bulk_run *run, struct call *const calls[BULK_ROUND_MAX])
 {
-    const bool is_closing = pass_of(run)->purpose == PASS_CLOSING;
+    const bool loops = pass_of(run)->purpose == PASS_CLOSING || pass_of(run)->purpose == PASS_HELD;
     size_t cancelled = 0;
     for (size_t i = 0; i < run->count; i++) {
         const enum kth_status status = calls[i]->status;
-        run->position.must_repeat |=
-            is_closing && (status == KTH_OK || status == KTH_ERR_EXECUTING);
+        run->position.must_repeat |= loops && (status == KTH_OK || status == KTH_ERR_EXECUTING);
         if (status != KTH_OK) {
             take_error(run, &run->scan.plan.jobs[run->rows[i]], calls[i]);
         } else if (cancels_to_delete(run)) {

@@ -20,7 +20,7 @@
 #include "rpc/client/call_sequence.h"
 
 #define BULK_ROUND_MAX 250u /* Calls. */
-/* The closing pass handles jobs this many times. Then it reports the remaining jobs as refused. */
+/* A pass handles jobs at most this many times. Then it reports the remaining jobs as refused. */
 #define BULK_REPEATS_MAX 10u
 
 /* What the next round does. */

@@ -16,15 +16,6 @@ uint64_t job_since_ms(const struct kth_job *job)
     }
 }
 
-uint8_t job_state_at(const struct kth_job *job, uint64_t time_ms)
-{
-    if (job->inserted_at_ms > time_ms) return 0;
-    for (uint32_t i = 0; i < job->history_count; i++) {
-        if (job->history[i].at_ms > time_ms) return job->history[i].from;
-    }
-    return job->state;
-}
-
 struct slice job_last_error(const struct kth_job *job)
 {
     if (job->error_count == 0) return slice_of(NULL, 0);

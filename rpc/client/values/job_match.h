@@ -8,10 +8,6 @@
 /* Returns the time of the job's last change, to which a filter's time range applies. */
 uint64_t job_since_ms(const struct kth_job *job);
 
-/* Returns the state that @job had at @time_ms, or 0 if the job is newer. If the job has dropped the events
- * of that time, returns its earliest known state. */
-uint8_t job_state_at(const struct kth_job *job, uint64_t time_ms);
-
 /* Returns the text of the job's last error, which is empty if the job has no error. */
 struct slice job_last_error(const struct kth_job *job);
 

@@ -15,8 +15,11 @@
  * passes skip nothing, so a clock that is behind the cluster's leaves no job in the queue. */
 bool redrive_is_late(const struct kth_job *job, uint64_t start_ms);
 
-/* Appends the command that moves @job to the queue @to, or to its source queue if @to is empty.
- * Returns false and appends nothing if the job has no target. */
+/* Returns the queue @to or, if @to is empty, the source queue of @job. The result can be empty. */
+struct slice redrive_target(const struct kth_job *job, struct slice to);
+
+/* Appends the command that moves @job to that target. Returns false and appends nothing if the job has
+ * no target. */
 bool redrive_encode(const struct kth_job *job, struct slice to, struct buffer *command);
 
 /* Returns true if that command's @status means that the job was claimed, finished or removed after

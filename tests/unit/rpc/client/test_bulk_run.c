@@ -384,6 +384,78 @@ TEST(an_ordered_group_moves_only_from_a_paused_queue_and_while_it_does_not_run)
     assert_int_equal(act(fx, move, quiet).totals.counts.done, 1);
 }
 
+static void move_job(struct fixture *fx, uint64_t n, const char *queue)
+{
+    command_encode_change(
+        fx_next(fx),
+        &(struct command_change){.id = fx_id(n), .mask = CHANGE_QUEUE, .queue = slice_text(queue)});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+}
+
+/* Job 2 is retryable like the head of a group, but job 1 holds the group in the queue "held". */
+TEST(a_move_returns_to_the_ordered_jobs_that_it_has_reached_too_early)
+{
+    for (unsigned variant = 0; variant < 2; variant++) {
+        struct fixture *fx = newest();
+        const bool is_redrive = variant == 0;
+        const struct bulk_request move = {
+            .verb = is_redrive ? BULK_REDRIVE : BULK_CHANGE,
+            .where = {.states = STATES_WAITING, .by.queue = slice_text("held")},
+            .change = {.mask = CHANGE_QUEUE, .queue = slice_text("new")}};
+        add_ordered(fx, 1, "g");
+        move_job(fx, 1, "held");
+        assert_int_equal(fx_release(fx, 1, links_claim(fx, "held", 1)), KTH_OK);
+        add_ordered(fx, 2, "g");
+        assert_int_equal(fx_retry_in(fx, 2, links_claim(fx, "default", 2), 1), KTH_OK);
+        fx_pass(fx, 1);
+        (void)fx_tick(fx);
+        move_job(fx, 2, "held");
+        add_ordered(fx, 3, "g");
+        move_job(fx, 3, "held");
+        command_encode_queue_pause(fx_next(fx),
+                                   &(struct command_queue_pause){.queue = slice_text("held")});
+        assert_int_equal(fx_apply(fx), KTH_OK);
+        assert_int_equal(act(fx, move, (struct conditions){.restarts = true}).totals.counts.done,
+                         3);
+        for (uint64_t n = 1; n <= 3; n++) {
+            links_complete(fx, "new", n);
+        }
+        fixture_free(fx);
+    }
+}
+
+TEST(a_dry_redrive_counts_only_the_jobs_that_have_a_source)
+{
+    struct fixture *fx = *state;
+    struct bulk_request redrive = {
+        .verb = BULK_REDRIVE,
+        .is_dry = true,
+        .where = {.states = STATES_WAITING, .by.queue = slice_text("dead")}};
+    links_dead_letter_rule(fx, "default", "dead");
+    add_jobs(fx, 1, 1);
+    links_fail(fx, "default", 1, 0);
+    LINKS_ADD(fx, 2, .queue = "dead");
+    assert_int_equal(act(fx, redrive, quiet).totals.counts.done, 1);
+    redrive.is_dry = false;
+    assert_int_equal(act(fx, redrive, quiet).totals.counts.done, 1);
+}
+
+/* The retry of an available job succeeds, but leaves the job in the selection. */
+TEST(a_retry_ends_even_if_it_selects_available_jobs)
+{
+    struct fixture *fx = *state;
+    const struct bulk_request retry = {.verb = BULK_RETRY,
+                                       .where.states = STATE(AVAILABLE) | STATE(CANCELLED)};
+    add_jobs(fx, 1, 1);
+    LINKS_ADD(fx, 2, .after = {1});
+    LINKS_ADD(fx, 3, .after = {2});
+    links_complete(fx, "default", 1);
+    add_ordered(fx, 4, "g");
+    assert_int_equal(fx_cancel(fx, 3, 0), KTH_OK);
+    assert_int_equal(act(fx, retry, quiet).commands, 3);
+    assert_int_equal(fx_state(fx, 3), KTH_JOB_SCHEDULED);
+}
+
 TEST(a_damaged_position_is_rejected_or_harmless)
 {
     static struct bulk_run run;
