@@ -131,6 +131,14 @@ class OrderTest(BrowserTest):
         self.button("Cancel all 2 jobs…").click()
         self.assertEqual(self.apply("Cancel 2 jobs", "2 jobs were cancelled")[0], {"where": {"queue": self.queue, "states": ["scheduled"]}})
 
+    def test_a_cancel_counts_the_dependents_of_the_jobs_that_its_dialog_does_not_show(self):
+        for _ in range(12):
+            self.enqueue(after=[self.enqueue()])
+        self.open(DESK, "jobs?state=available&queue=" + self.queue)
+        self.button("Cancel all 12 jobs…").click()
+        self.until(lambda: "At least 12 other jobs depend on the matching jobs." in self.find("dialog").text)
+        self.apply("Cancel 12 jobs", "12 jobs were cancelled")
+
     def test_running_jobs_are_not_reported_as_cancelled(self):
         for _ in range(2):
             self.enqueue(lease_ms=HOUR_MS)

@@ -81,6 +81,7 @@ class RunsTest(NodesTest):
         store(COUNT // 8, queue=self.queue, group="g", group_ordered=True)
         before, leader = order(self.queue), self.leader()
         node = self.others(leader)[0]
+        self.ask(node, "POST", f"/v1/queues/{self.queue}/pause", {})
         run = threading.Thread(target=move, args=[{"where": {"state": "available", "queue": self.queue}, "queue": self.queue + ".new"}])
         run.start()
         wait_for(lambda: self.counts(node) != {"available": len(before)}, "no job has moved")
