@@ -62,7 +62,8 @@ class Operators(Observer):
         request = {"where": where} | fields
         for _ in range(REQUESTS_MAX):
             response = self.attempt("POST", f"/v1/jobs/{verb}", request, oncall)
-            if "rejected" in response and response["status"] not in (403, 404):  # A queue may be unused, or hidden from the user.
+            # A queue may be unused, or hidden from the user. An ordered group does not move while it runs.
+            if "rejected" in response and response["status"] not in (403, 404) and response["type"] != "urn:kathikon:executing":
                 raise Failure(f"{verb} {request}: {response}")
             if not response.get("more"):
                 return
@@ -143,7 +144,9 @@ class Operators(Observer):
             self.cli("group", "move", self.queue("plain"), "even", self.queue("moved"))
             self.cli("queues", "resume", self.queue("plain"))
         else:
+            self.succeeds("POST", f"/v1/queues/{self.queue('plain')}/pause", {})
             self.bulk("change", WAITING, {"queue": self.queue("moved")}, queue="plain", group="even")
+            self.succeeds("POST", f"/v1/queues/{self.queue('plain')}/resume")
         for job in self.select(UNFINISHED):  # Later jobs form a new group in the old queue.
             if job.group == ("plain", "even") and allow(Limit.MOVED_GROUP):
                 job.group = "moved", "even"
