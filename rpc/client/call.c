@@ -29,7 +29,7 @@ void call_reset(struct call *call)
 {
     drop_answer(call);
     call->message[0] = '\0';
-    call->attempts = 0;
+    call->attempts = call->old_nodes = 0;
     call->arrived_max = 0;
     call->maybe_applied = false;
     call->lacks_links = false;

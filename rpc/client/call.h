@@ -77,7 +77,8 @@ struct call {
     uint16_t type;
     bool maybe_applied; /* An earlier attempt may have taken effect. */
     uint32_t attempts;
-    uint32_t reply_ms; /* The last part of the time limit, reserved for the node's response. */
+    uint32_t old_nodes; /* Consecutive attempts at nodes that lack QUERY_SELECT. */
+    uint32_t reply_ms;  /* The last part of the time limit, reserved for the node's response. */
     uint8_t *answer;
     size_t arrived_max;                  /* Size of the longest partial response so far. */
     uint64_t number;                     /* Submission order. */

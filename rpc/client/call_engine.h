@@ -70,6 +70,10 @@ struct call_engine {
     char node_error[CALL_NODE_ERROR_SIZE]; /* The last node error. Cleared by a response. */
     uint32_t node_error_source;            /* Index of the endpoint that caused node_error. */
     uint8_t node_error_rank;               /* enum node_error_rank. */
+    struct {                               /* The search for a node that has QUERY_SELECT. */
+        uint32_t next;
+        char members[WIRE_NODES_MAX + 1]; /* From the last welcome, unless they join `endpoints`. */
+    } search;
 };
 
 /* Initializes the engine. calls->endpoints must already be parsed. */

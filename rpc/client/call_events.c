@@ -178,6 +178,58 @@ bool call_engine_check_cluster(struct call_engine *calls, struct call *call, uin
     return false;
 }
 
+/* ---- Nodes of 0.11.0, which lack QUERY_SELECT ---- */
+
+/* The engine skips a node that is slow to connect, so each node gets a second chance. */
+#define SEARCH_ROUNDS 2u
+
+static void remember_members(struct call_engine *calls, struct slice members)
+{
+    if (calls->endpoints.count > 1) return;
+    (void)snprintf(calls->search.members, sizeof calls->search.members, "%.*s", (int)members.size,
+                   members.size > 0 ? (const char *)members.data : "");
+}
+
+/* Returns the address of the remembered member at @index, or an empty slice after the last one. */
+static struct slice member_at(const struct call_engine *calls, uint32_t index)
+{
+    const char *at = calls->search.members;
+    for (; index > 0 && *at != '\0'; index--) {
+        at += strcspn(at, ",");
+        if (*at == ',') at++;
+    }
+    return slice_of(at, strcspn(at, ","));
+}
+
+/* Sends @call to the next listed node or member, or fails the call if all of them were tried. A newer
+ * node serves the call even as a follower, so the engine stays there instead of following the leader. A
+ * stale query asks for the state of the listed nodes, and goes to no other member. */
+static void search_newer_node(struct call_engine *calls, struct call *call, uint64_t now_ms)
+{
+    const uint32_t listed = calls->endpoints.count;
+    uint32_t count = listed;
+    while (!call->any_node && member_at(calls, count - listed).size > 0) {
+        count++;
+    }
+    if (++call->old_nodes > SEARCH_ROUNDS * count) {
+        finish_rejected(calls, call, KTH_ERR_VERSION,
+                        slice_text("every reachable node runs 0.11.0 or older, and cannot select "
+                                   "jobs for this client: upgrade the nodes first, or use the "
+                                   "client of their release"));
+        return;
+    }
+    open_calls_return(&calls->open, call, 0);
+    if (calls->draining) return;
+    const uint32_t next = calls->search.next++ % count;
+    if (next < listed) {
+        endpoints_prefer(&calls->endpoints, next);
+    } else {
+        (void)endpoints_hint(&calls->endpoints, member_at(calls, next - listed), now_ms);
+    }
+    calls->redirects = REDIRECTS_MAX;
+    start_draining(calls, now_ms);
+}
+
 /* ---- Events ---- */
 
 /* Handles a failed handshake, and returns true if it was with a last known address. Such a failure
@@ -225,6 +277,7 @@ static void on_welcome(struct call_engine *calls, const struct wire_welcome *wel
     if (calls->sent_max == 0) calls->sent_max = 1;
     if (is_away(calls)) return;
     endpoints_learn(&calls->endpoints, welcome->nodes);
+    remember_members(calls, welcome->nodes);
     if (elsewhere && calls->redirects < REDIRECTS_MAX && calls->open.leader_count > 0 &&
         endpoints_hint(&calls->endpoints, welcome->leader_address, now_ms)) {
         calls->redirects++;
@@ -351,6 +404,7 @@ static void record_failed_attempt(struct call_engine *calls, struct call *call,
     set_node_error(calls, NODE_ERROR_REPORTED, " responded: ", error->text,
                    kth_status_text(error->status));
     call->attempts++;
+    call->old_nodes = 0;
     if (maybe_applied) call->maybe_applied = true;
 }
 
@@ -464,6 +518,8 @@ static void on_error(struct call_engine *calls, struct call *call, const struct 
     if (error->status == KTH_ERR_FORMAT && query_wants_links(buffer_slice(&call->command))) {
         call->lacks_links = true;
         open_calls_return(&calls->open, call, now_ms);
+    } else if (error->status == KTH_ERR_FORMAT && call->type == QUERY_SELECT) {
+        search_newer_node(calls, call, now_ms);
     } else if (is_permanent_error(calls, error)) {
         finish_rejected(calls, call, error->status, error->text);
     } else if (error->status == KTH_ERR_VERSION && command_drop_report(&call->command)) {

@@ -35,7 +35,7 @@ static bool respond_stale(struct connection *connection, const struct frame *fra
                           const struct command *query)
 {
     struct service *service = connection->server->options.service;
-    struct service_call call = {connection->caller, query, true};
+    struct service_call call = {.caller = connection->caller, .command = query, .stale = true};
     struct buffer result;
     struct error err;
     buffer_init(&result, FRAME_RESULT_BYTES_MAX);

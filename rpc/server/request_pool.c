@@ -66,6 +66,8 @@ void request_release(struct request *request)
     struct server *server = connection->server;
     request_leave_gate(request, GATE_FAILED);
     deadline_cancel(&request->deadline);
+    free(request->selection.bytes);
+    server->memory -= request->selection.size;
     id_table_remove(&connection->by_id, &request->by_id);
     ring_remove(&request->link);
     request->state = REQUEST_FREE;

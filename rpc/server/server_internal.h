@@ -7,6 +7,7 @@
  * - handlers.c
  * - admission.c
  * - forward.c
+ * - old_leader.c
  * - forward_link.c
  * - requests.c, handshake.c
  * - connection.c

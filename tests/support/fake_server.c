@@ -102,6 +102,7 @@ static void welcome(struct fake_server *server, struct fake_connection *connecti
         .cluster_id = server->cluster_id,
         .leader_id = server->leader_id,
         .leader_address = slice_text(server->leader_address == NULL ? "" : server->leader_address),
+        .nodes = slice_text(server->members == NULL ? "" : server->members),
         .payload_max = FRAME_REQUEST_BYTES_MAX,
         .in_flight_max = server->in_flight_max,
         .idle_ms = 60000,

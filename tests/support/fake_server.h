@@ -62,6 +62,7 @@ struct fake_server {
     uint64_t cluster_id;
     uint64_t leader_id;         /* 0: not known */
     const char *leader_address; /* NULL: "" */
+    const char *members;        /* NULL: "" */
     uint16_t version;           /* of the welcome; 0: WIRE_VERSION */
     uint32_t in_flight_max;
     bool silent_hello;                /* never says welcome */

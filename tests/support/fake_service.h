@@ -35,8 +35,9 @@ struct fake_service {
     const char *reason;      /* If not NULL, the message of a rejected command. */
     enum kth_status refusal; /* The error that the client receives. */
     uint64_t rights_index;
-    bool behind; /* The node may not know about a new user yet. */
-    bool over;   /* it will never serve again, and says why */
+    uint64_t applied_index; /* A query with a read index is kept once this index has reached it. */
+    bool behind;            /* The node may not know about a new user yet. */
+    bool over;              /* it will never serve again, and says why */
     uint32_t caller_count;
     uint32_t login_count; /* those that failed included */
 };

@@ -41,7 +41,7 @@ leads() { # N
   [ "$(print_leader "$nodes_c")" = "$1" ]
 }
 http() { # N PATH [CURL_ARGUMENT...]
-  curl -sS --fail-with-body "127.0.0.1:$((${node_address[c/$1]##*:} + 80))/v1/$2" "${@:3}"
+  curl -sS --fail-with-body ${KATHIKON_TOKEN:+-u ":$KATHIKON_TOKEN"} "127.0.0.1:$((${node_address[c/$1]##*:} + 80))/v1/$2" "${@:3}"
 }
 rejects() { # TEXT COMMAND...
   "${@:2}" >"$scratch/out" 2>&1 </dev/null && fail "${*:2} succeeds: $(cat "$scratch/out")"
@@ -95,14 +95,23 @@ everything() { # PREFIX LIBRARIES
   LD_LIBRARY_PATH=$2 "$scratch/fill" "$1" >"$scratch/out" 2>&1 || fail "$(cat "$scratch/out")"
 }
 
-# Each node continues a bulk action with the token of the node before it, whatever release they run.
+# Node 1 runs today's release, and nodes 2 and 3 the previous one. A bulk action continues only on a node of its own release.
 continues_bulk_action() { # QUEUE
-  local node body="{\"where\": {\"queue\": \"$1\", \"states\": [\"scheduled\"]}}"
+  local node body filter="{\"where\": {\"queue\": \"$1\", \"states\": [\"scheduled\"]}}" path='jobs/delete?run_ms=0&timeout_ms=600000'
   jq -nc --arg queue "$1" 'range(3500) | {worker: "w", queue: $queue, schedule_in_ms: 3600000}' >"$scratch/jobs"
   quietly "$kathikon" enqueue --jsonl "$scratch/jobs"
-  for node in 1 2 3 1 2; do # Four pages, and perhaps a first response that has only the token.
-    quietly http "$node" 'jobs/delete?run_ms=0&timeout_ms=600000' --json "$body"
+  body=$filter
+  for node in 2 3; do
+    quietly http "$node" "$path" --json "$body"
     body=$(jq -c '{next}' "$scratch/said")
+  done
+  rejects 'start again' http 1 "$path" --json "$body"
+  quietly http 1 "$path" --json "$filter"
+  rejects '"field":"next"' http 2 "$path" --json "$(jq -c '{next}' "$scratch/said")"
+  for _ in {1..20}; do
+    jq -e .more "$scratch/said" >/dev/null || break
+    body=$(jq -c '{next}' "$scratch/said")
+    quietly http 1 "$path" --json "$body"
   done
   [ "$("$kathikon" --json queues show "$1" | jq '.counts | add')" = 0 ] || fail "the bulk action has left jobs: $("$kathikon" queues show "$1")"
 }
@@ -110,13 +119,46 @@ continues_bulk_action() { # QUEUE
 # Today's CLI runs the commands that the upgrade runbook needs before and during the upgrade.
 operates() {
   local words
-  for words in status 'cluster status' 'cluster wait' "cluster backup $scratch/backup" 'search order' errors running \
-    'cancel --task w --dry-run'; do
+  for words in status 'cluster status' 'cluster wait' "cluster backup $scratch/backup"; do
     # shellcheck disable=SC2086 # the words are separate arguments
     quietly unless_hung "$kathikon" $words
   done
   quietly "$before" --verify "$scratch/backup"
   rm "$scratch/backup"
+}
+
+# yields FILTER COUNT COMMAND...: the jq filter finds that number in the command's output.
+yields() {
+  "${@:3}" >"$scratch/out" 2>"$scratch/err" </dev/null || fail "${*:3} fails: $(cat "$scratch/out" "$scratch/err")"
+  [ "$(jq "$1" "$scratch/out")" = "$2" ] || fail "${*:3}: $1 is not $2 in $(head -c 1000 "$scratch/out")"
+}
+# Adds a job of a new task, $task, to the team's queue and to another queue, and a dead letter to the team's dead-letter queue.
+add_selected_jobs() {
+  task=task$((++task_count))
+  printf '{"worker": "%s", "queue": "%s"}\n' "$task" team.jobs "$task" other.jobs "$task" "team.$task" >"$scratch/jobs"
+  quietly "$old_cli" enqueue --jsonl "$scratch/jobs"
+  quietly "$old_cli" queues set "team.$task" --dead-letter-queue team.dead --dead-letter-after 1
+  quietly unless_hung "$old_cli" work --queue "team.$task" --max-jobs 1 --exec false
+}
+# selects_as TOKEN COUNT NODE: lists, searches, redrives and cancels as a user who sees COUNT of the two queues. HTTP goes to node 1,
+# and today's CLI is given only NODE.
+selects_as() {
+  local as=(env "KATHIKON_TOKEN=$1" "$kathikon" --nodes "${node_address[c/$3]}" --yes --json)
+  add_selected_jobs
+  KATHIKON_TOKEN=$1 yields '.jobs | length' $(($2 + 1)) http 1 "jobs?state=available&task=$task"
+  KATHIKON_TOKEN=$1 yields '.jobs | length' "$2" http 1 'jobs/search?task=stored&deep=true&text=needle'
+  KATHIKON_TOKEN=$1 yields .done 1 http 1 jobs/redrive --json '{"where": {"queue": "team.dead", "states": ["available"]}}'
+  KATHIKON_TOKEN=$1 yields .done $(($2 + 1)) http 1 jobs/cancel --json "{\"where\": {\"task\": \"$task\", \"states\": [\"available\"]}}"
+  add_selected_jobs
+  yields '.jobs | length' 1 "${as[@]}" jobs --queue team.jobs --task "$task"
+  yields '.jobs | length' "$2" "${as[@]}" search --task stored needle
+  yields .moved 1 "${as[@]}" queues redrive team.dead
+  yields .cancelled $(($2 + 1)) "${as[@]}" cancel --task "$task"
+}
+# Node 1 must run today's release, and node 2 the previous one.
+selects() {
+  selects_as '' 2 1
+  selects_as "$(cat "$scratch/team.token")" 1 2
 }
 
 # old_cli_runs WORDS: the previous release's CLI succeeds. A schedule or a retry can come due at any time, and a complete dump then exits with 1.
@@ -139,8 +181,17 @@ printf '#!/bin/sh\nKTH_PRETEND_LEVEL=%d exec "%s" "$@"\n' "$level" "$kathikond" 
 chmod +x "$ours"
 cluster_stores_payloads "$nodes_c" # so that the snapshots below have payloads
 quietly "$old_cli" user set anonymous cluster # The clients below have no access token, but create users.
+quietly "$old_cli" user set team 'enqueue,manage:team.*' --token-to "$scratch/team.token"
+task_count=0
+for queue in team.stored other.stored; do # These args are large enough to be on disk.
+  quietly "$old_cli" enqueue stored --queue "$queue" --args "$(printf '{"text": "%s needle"}' "$(head -c 1000 /dev/urandom | base64 -w 0)")"
+done
 operates
-passed "today's CLI inspects the nodes of $version and backs them up"
+for words in 'search order' 'cancel --task w --dry-run' 'queues redrive team.stored'; do
+  # shellcheck disable=SC2086 # the words are separate arguments
+  rejects 'upgrade the nodes first' "$kathikon" --yes $words
+done
+passed "today's CLI inspects the nodes of $version and backs them up, and asks for their upgrade before it selects jobs"
 
 : >"$scratch/refused"
 loaders=()
@@ -155,10 +206,12 @@ expect_text "$scratch/said" ', unchanged'
 leads_and_sends 1 3 "$before"
 everything old "$release/lib"
 continues_bulk_action new-leader
+selects
 agree
 leads_and_sends 2 1 "$ours"
 everything new "$(dirname "$build")/release" # which has our libkathikon.so.1
 continues_bulk_action old-leader
+selects
 operates
 agree
 passed 'nodes of both releases serve together, whichever leads'
