@@ -3,11 +3,11 @@
 #include "raft_fsm/command/fields.h"
 
 /* Raise the version after a change of the fields, the scan's flags or the tables of bulk_passes.c. */
-#define VERSION 2u
+#define VERSION 1u
 #define FIELDS(F)                                                                               \
     F(u8, scan_flags), F(u8, pass), F(u8, repeats), F(flag, must_repeat), F(u64, cutoff.order), \
         F(u64, cutoff.seq), F(u64, cutoff.wall_ms), F(u64, pass_order), F(u64, previous_order), \
-        F(u64, dependents)
+        F(u64, held), F(id, first_held), F(u64, dependents)
 
 bool bulk_cursor_set(struct bulk_cursor *cursor, struct slice bytes)
 {

@@ -5,7 +5,7 @@
 #include "raft_fsm/command/queries/select_queries.h"
 #include "rpc/client/values/cursor.h"
 
-#define BULK_SAVED_MAX (CURSOR_BYTES_MAX + 64u) /* The size of an encoded position. */
+#define BULK_SAVED_MAX (CURSOR_BYTES_MAX + 96u) /* The size of an encoded position. */
 
 struct bulk_cursor {
     size_t size;
@@ -20,6 +20,8 @@ struct bulk_position {
     bool must_repeat;        /* The pass has found a job, or may have missed one. */
     uint64_t pass_order;     /* The cluster's order stamp at the first page of the pass. */
     uint64_t previous_order; /* That of the closing pass before this one. */
+    uint64_t held;           /* The jobs that their ordered groups have held back in this pass. */
+    struct kth_id first_held;
     uint64_t dependents;     /* The most that an earlier run has counted. */
     struct bulk_cursor page; /* The start of the page, or of the window's first page. */
 };

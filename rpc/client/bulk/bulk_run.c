@@ -52,6 +52,12 @@ static void next_pass(struct bulk_run *run)
 {
     struct bulk_position *at = &run->position;
     bool repeats = at->must_repeat && at->repeats < BULK_REPEATS_MAX;
+    if (!repeats && at->held > 0) {
+        run->totals.refused += at->held;
+        refuse(run, &at->first_held, KTH_ERR_STATE, run->request.verb == BULK_REDRIVE,
+               "an earlier job of the ordered group must move or finish first");
+    }
+    at->held = 0;
     at->must_repeat = false;
     at->repeats = repeats ? at->repeats + 1 : 0;
     at->previous_order = repeats ? at->pass_order : 0;
@@ -364,6 +370,13 @@ static void take_error(struct bulk_run *run, const struct planned_job *job, cons
 {
     if (is_temporary(call->status)) {
         fail(run, call->status, "%s", call->message);
+        return;
+    }
+    if (job->group != 0 && call->status == KTH_ERR_STATE &&
+        bulk_pass_is_revisited(&run->request, pass_of(run))) {
+        if (pass_of(run)->purpose == PASS_HELD && run->position.held++ == 0) {
+            run->position.first_held = job->id;
+        }
         return;
     }
     bool is_held_back =

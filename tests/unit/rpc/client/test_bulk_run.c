@@ -415,8 +415,12 @@ TEST(a_move_returns_to_the_ordered_jobs_that_it_has_reached_too_early)
         command_encode_queue_pause(fx_next(fx),
                                    &(struct command_queue_pause){.queue = slice_text("held")});
         assert_int_equal(fx_apply(fx), KTH_OK);
-        assert_int_equal(act(fx, move, (struct conditions){.restarts = true}).totals.counts.done,
-                         3);
+        struct bulk_request part = move;
+        part.where.states = STATE(RETRYABLE);
+        assert_int_equal(act(fx, part, (struct conditions){.restarts = true}).totals.refused, 1);
+        const struct outcome outcome = act(fx, move, (struct conditions){.restarts = true});
+        assert_int_equal(outcome.totals.counts.done, 3);
+        assert_int_equal(outcome.totals.refused, 0);
         for (uint64_t n = 1; n <= 3; n++) {
             links_complete(fx, "new", n);
         }
