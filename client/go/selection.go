@@ -170,41 +170,34 @@ func (s Selection) run(ctx context.Context, action string, states []string, firs
 	if s.where == nil && s.states == nil && first["dry"] == nil {
 		return total, invalid("where", "a bulk %s needs a filter, such as Jobs().Queue(name)", action)
 	}
-	send := func(where fields) error {
-		for name, value := range s.where {
-			where[name] = value
-		}
-		first["where"] = where
-		for body := first; ; {
-			var part struct {
-				Done, Refused, Resumed, Stopped, Expired int
-				GivenUp                                  int `json:"given_up"`
-				Detail, Next                             string
-			}
-			path := "/v1/jobs/" + action
-			if action == "delete" && body["where"] != nil {
-				// The continuation token comes first, so that a resent request finds the jobs that a failed node has cancelled.
-				path += "?run_ms=0"
-			}
-			failure := s.request(ctx, http.MethodPost, path, body, &part)
-			total.Done += part.Done
-			total.GivenUp += part.GivenUp
-			total.Resumed += part.Resumed
-			total.Stopped += part.Stopped
-			total.Expired += part.Expired
-			if part.Refused > 0 {
-				total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)
-			}
-			if failure != nil || part.Next == "" {
-				return failure
-			}
-			body = fields{"next": part.Next}
-		}
+	where := fields{"states": s.statesOr(states)}
+	for name, value := range s.where {
+		where[name] = value
 	}
-	if states = s.statesOr(states); first["dry"] == nil {
-		err = send(fields{"states": states})
-	} else {
-		err = eachState(states, func(state string) error { return send(fields{"state": state}) })
+	first["where"] = where
+	for body := first; ; {
+		var part struct {
+			Done, Refused, Resumed, Stopped, Expired int
+			GivenUp                                  int `json:"given_up"`
+			Detail, Next                             string
+		}
+		path := "/v1/jobs/" + action
+		if action == "delete" && body["where"] != nil {
+			// The continuation token comes first, so that a resent request finds the jobs that a failed node has cancelled.
+			path += "?run_ms=0"
+		}
+		failure := s.request(ctx, http.MethodPost, path, body, &part)
+		total.Done += part.Done
+		total.GivenUp += part.GivenUp
+		total.Resumed += part.Resumed
+		total.Stopped += part.Stopped
+		total.Expired += part.Expired
+		if part.Refused > 0 {
+			total.Refused, total.Reason = total.Refused+part.Refused, or(total.Reason, part.Detail)
+		}
+		if failure != nil || part.Next == "" {
+			return total, failure
+		}
+		body = fields{"next": part.Next}
 	}
-	return total, err
 }

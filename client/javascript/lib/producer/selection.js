@@ -80,16 +80,14 @@ export class Selection {
     if (!fields.dry && !this.states && Object.keys(this.where).length === 0) throw new TypeError(`${action}All() needs a filter, such as jobs({queue})`);
     const total = {done: 0, refused: 0, givenUp: 0, resumed: 0, stopped: 0, expired: 0};
     try {
-      for (const where of fields.dry ? states.map((state) => ({state})) : [{states}]) {
-        for (let body = {where: {...this.where, ...where}, ...fields}; body;) {
-          // A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
-          const query = action === "delete" && body.where ? {run_ms: 0} : undefined;
-          const {refused = 0, detail, more, next, ...counts} = await this.client.request("POST", `/v1/jobs/${action}`, body, query, this.options);
-          for (const name of ["done", "resumed", "stopped", "expired"]) total[name] += counts[name] ?? 0;
-          total.givenUp += counts.given_up ?? 0;
-          if (refused > 0) Object.assign(total, {refused: total.refused + refused, reason: total.reason || detail});
-          body = more && {next};
-        }
+      for (let body = {where: {...this.where, states}, ...fields}; body;) {
+        // A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
+        const query = action === "delete" && body.where ? {run_ms: 0} : undefined;
+        const {refused = 0, detail, more, next, ...counts} = await this.client.request("POST", `/v1/jobs/${action}`, body, query, this.options);
+        for (const name of ["done", "resumed", "stopped", "expired"]) total[name] += counts[name] ?? 0;
+        total.givenUp += counts.given_up ?? 0;
+        if (refused > 0) Object.assign(total, {refused: total.refused + refused, reason: total.reason || detail});
+        body = more && {next};
       }
     } catch (error) {
       this._throwUnlessUnused(error);

@@ -105,11 +105,9 @@ class Selection:
 
     def _responses(self, action: str, states: Collection[str], fields: dict[str, bool]) -> Iterator[dict[str, Any]]:
         """Yield an action's responses. The cluster orders the states of a change."""
-        filters: list[dict[str, Any]] = [{"state": state} for state in states]
-        for where in filters if "dry" in fields else [{"states": list(states)}]:
-            body: dict[str, Any] = {"where": {**self._where, **where}, **fields}
-            while body:
-                # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
-                part = self._request("POST", f"/v1/jobs/{action}", body, {"run_ms": 0} if action == "delete" and "where" in body else None)
-                yield part
-                body = {"next": part["next"]} if part.get("more") else {}
+        body: dict[str, Any] = {"where": {**self._where, "states": list(states)}, **fields}
+        while body:
+            # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
+            part = self._request("POST", f"/v1/jobs/{action}", body, {"run_ms": 0} if action == "delete" and "where" in body else None)
+            yield part
+            body = {"next": part["next"]} if part.get("more") else {}

@@ -113,20 +113,17 @@ defmodule Kathikon.Jobs do
     # A delete gets its continuation token first, so that a resent request finds the jobs that a failed node has cancelled.
     query = &if(action == :delete and is_map_key(&1, :where), do: [run_ms: 0], else: [])
     post = &Transport.request(client, "POST", "/v1/jobs/#{action}", &1, query.(&1))
-    selections = if is_map_key(fields, :dry), do: Enum.map(states, &%{state: &1}), else: [%{states: states}]
-    send_each(Enum.map(selections, &Map.put(fields, :where, Map.merge(where, &1))), post, @nothing)
+    send_all(Map.put(fields, :where, Map.put(where, :states, states)), post, @nothing)
   end
 
-  # Sends each body and its continuations, and adds the responses to the total.
-  defp send_each([], _, total), do: {:ok, total}
-
-  defp send_each([body | bodies], post, total) do
+  # Sends the body and its continuations, and adds the responses to the total.
+  defp send_all(body, post, total) do
     case post.(body) do
       {:ok, part} ->
         counts = Map.new(@counts, &{&1, total[&1] + (part[Atom.to_string(&1)] || 0)})
         reason = if counts.refused > 0, do: total.reason || part["detail"]
-        bodies = if part["more"], do: [%{next: part["next"]} | bodies], else: bodies
-        send_each(bodies, post, Map.put(counts, :reason, reason))
+        total = Map.put(counts, :reason, reason)
+        if part["more"], do: send_all(%{next: part["next"]}, post, total), else: {:ok, total}
 
       {:error, %{reason: :not_found}} when is_map_key(body.where, :queue) ->
         {:ok, total}

@@ -91,10 +91,7 @@ module Kathikon
     def run(action, states, **fields)
       raise ArgumentError, "#{action}_all takes no block; pass filters to jobs, or use each" if block_given?
       raise ArgumentError, "#{action}_all needs a filter, such as jobs(queue: ...)" unless fields[:dry] || @states || @where.any?
-      filters = fields[:dry] ? states.map { |state| { state: state } } : [{ states: states }] # the cluster orders the states of a change
-      filters.each_with_object(BulkResult.new(0, 0, nil, 0, 0, 0, 0)) do |filter, total|
-        apply(action, { where: { **@where, **filter }, **fields }, total)
-      end
+      BulkResult.new(0, 0, nil, 0, 0, 0, 0).tap { |total| apply(action, { where: { **@where, states: states }, **fields }, total) }
     end
 
     # Sends a request and its continuations, and adds their responses to the total.
