@@ -126,6 +126,7 @@ class Operators(Observer):
             self.bulk("redrive", WAITING, queue="dead")
 
     def do_end_throttles(self, cli=False):
+        """Keeps the list of throttles, because level 10 cannot end that of a group."""
         for queue, group in sorted(self.throttles):
             if cli:
                 self.cli(*(("group", "resume", queue, group) if group else ("queues", "resume", queue)))
@@ -133,7 +134,6 @@ class Operators(Observer):
                 self.succeeds("POST", f"/v1/queues/{queue}/groups/resume", {"group": group})
             else:
                 self.succeeds("POST", f"/v1/queues/{queue}/resume")
-        self.throttles.clear()
 
     def do_move_group(self, cli=False):
         if self.has_moved and allow(Limit.MOVED_GROUP):

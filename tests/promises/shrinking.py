@@ -1,7 +1,7 @@
 """Reduces a history to the few steps and options that a violation needs."""
 from rounds import play_round, rounds_of
 
-REQUIRED_OPTIONS = {"queue", "outcome", "state", "original"}
+REQUIRED_OPTIONS = {"queue", "outcome", "state", "original", "scope"}
 
 
 def shrink(steps, kind, outcome):
