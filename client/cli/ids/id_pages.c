@@ -242,7 +242,7 @@ int id_pages_run(struct cli *cli, const struct id_command *command)
         size = next_size(&page);
         id_page_clear(&page);
     }
-    if (page.is_over && !command->stops && page.recorded < total) {
+    if (page.is_over && page.recorded < total) {
         cli_message("skipped the %zu id(s) after %s", total - page.recorded, page.last_text);
     }
     return id_page_exit_code(&page);

@@ -93,6 +93,7 @@ stops_at() { # EXIT_CODE COMMAND NUMBER
   run "$1" --json "$2" "$(id 1)" "$(id "$3")" "$(id 2)"
   [ "$(wc -l <out)" = 1 ] || fail "$2 did not stop at job $3: $(cat out)"
   expect_ids error "$(id "$3")"
+  expect_text error "skipped the 1 id(s) after $(id "$3")"
 }
 add 1 4 '{queue: "stop"}'
 add 4 5 '{queue: "stop", unique_key: "k"}'
