@@ -9,6 +9,9 @@
 #include "rpc/client/values/redrive_rules.h"
 
 #define DEPENDENTS_MAX 100000u
+/* The cluster does not say which, but the user has just listed the job. */
+#define WHY_NOT_FOUND \
+    "no job has that id any more, or you may list the job but lack the permission to change it"
 
 static const struct bulk_pass *pass_of(const struct bulk_run *run)
 {
@@ -385,7 +388,8 @@ static void take_error(struct bulk_run *run, const struct planned_job *job, cons
     bool may_be_counted = bulk_pass_is_repeat(pass_of(run)); /* By an earlier pass. */
     if (!may_be_counted) run->totals.refused++;
     if (!may_be_counted || !has_moved_on) {
-        refuse(run, &job->id, call->status, has_moved_on, call->message);
+        refuse(run, &job->id, call->status, has_moved_on,
+               call->status == KTH_ERR_NOT_FOUND ? WHY_NOT_FOUND : call->message);
     }
 }
 

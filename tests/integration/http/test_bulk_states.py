@@ -47,6 +47,7 @@ class StatesTest(ApiTest):
             with self.subTest(field, value=value):
                 self.refused(post("/v1/jobs/cancel", {"where": {"queue": self.queue, "states": WAITING, field: value}}), 400, "invalid", field=field)
         self.refused(post("/v1/jobs/cancel", {"where": {"state": "available", "states": WAITING}}), 400, "invalid", field="states")
+        self.refused(post("/v1/jobs/cancel", {"where": {"queue": self.queue, "states": WAITING}, "dry": None}), 400, "invalid", field="dry")
         self.assertEqual(self.show(job)["state"], "available")
 
     def test_every_kind_of_filter_rejects_an_empty_value(self):

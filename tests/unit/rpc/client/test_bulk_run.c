@@ -284,7 +284,27 @@ TEST(a_cancel_reaches_every_job_that_keeps_snoozing)
     }
 }
 
-/* Keeps a job waiting during each page, and running during each cancel that could reach it. */
+/* The job runs during the passes over the waiting jobs, and snoozes before the last of them. */
+static void run_briefly(struct fixture *fx, uint32_t round)
+{
+    fx_pass(fx, 1);
+    if (round == 1) (void)fx_claim_one(fx, LINKS_WORKER, 1);
+    if (round == 5) assert_int_equal(fx_snooze(fx, 1, fx_job(fx, 1)->token, 1000), KTH_OK);
+}
+
+TEST(a_change_reaches_a_job_that_has_snoozed_meanwhile)
+{
+    struct fixture *fx = *state;
+    const struct bulk_request change = {.verb = BULK_CHANGE,
+                                        .where.states = STATES_WAITING,
+                                        .change = {.mask = CHANGE_PRIORITY, .priority = 5}};
+    (void)fx_open(fx, LINKS_WORKER);
+    add_jobs(fx, 1, 1);
+    assert_int_equal(act(fx, change, (struct conditions){.after_round = run_briefly}).commands, 1);
+    assert_int_equal(fx_job(fx, 1)->priority, 5);
+}
+
+/* Restarts the job after each round. */
 static void evade(struct fixture *fx, uint32_t round)
 {
     struct claimed claimed;
