@@ -260,7 +260,7 @@ static void settle(struct model *model, const struct turn *turn)
     struct model_job *restart =
         turn->edge == EDGE_FOLLOWER ? model_restart_of(model, turn->upstream) : NULL;
     struct model_job *job = restart != NULL ? restart : turn->job;
-    if ((verdict == VERDICT_FAILED || verdict == VERDICT_GONE) && is_being_purged(model, job)) {
+    if (verdict == VERDICT_GONE && is_being_purged(model, job)) {
         model_cancel(model, job);
     } else if (turn->edge == EDGE_FOLLOWER || turn->edge == EDGE_SUPERSEDED) {
         model_follow_settle(model, job);

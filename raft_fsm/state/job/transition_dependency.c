@@ -282,9 +282,9 @@ static void process_next_dependent(struct fsm *fsm, uint32_t group)
     enum verdict verdict = verdict_of(fsm, job_at(&fsm->jobs, upstream));
     uint32_t restart = list == DEPENDENTS_FOLLOWERS ? follow_restart_of(fsm, upstream) : SLOT_NONE;
     if (restart != SLOT_NONE) next = restart;
-    if (verdict >= VERDICT_FAILED && list < DEPENDENTS_STOPPED &&
+    if (verdict == VERDICT_GONE && list < DEPENDENTS_STOPPED &&
         queue_purge_selects(fsm, job_at(&fsm->jobs, next))) {
-        transition_cancel(fsm, next); /* The purge may have caused this failure. */
+        transition_cancel(fsm, next); /* A purge has removed the upstream job. */
     } else if (list == DEPENDENTS_FOLLOWERS || list == DEPENDENTS_SUPERSEDED) {
         follow_settle(fsm, next, upstream);
     } else if (list == DEPENDENTS_STOPPED) {
