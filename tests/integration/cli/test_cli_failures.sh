@@ -108,7 +108,7 @@ as_team() { # PERMISSIONS CODE TEXT ARGUMENT...
 }
 as_team 'monitor:*' 1 "operate or inspect permission on '*'" "${errors[@]}"
 as_team 'monitor:pay* inspect:mail' 0 "operate or inspect permission on 'pay*'" "${errors[@]}"
-as_team 'monitor:* inspect:mail' 3 "operate or inspect permission on 'pay'" errors --queue pay
+as_team 'monitor:* inspect:mail' 1 "operate or inspect permission on 'pay'" errors --queue pay
 for verb in operate inspect manage; do
   as_team "monitor:pay $verb:pay*" 0 declined "${errors[@]}"
   lacks permission
