@@ -256,7 +256,8 @@ static bool run_next(struct replica *r, enum read_class read_class)
 {
     struct proposal *proposal = proposal_list_take(&r->reads.due[read_class]);
     if (proposal == NULL) return false;
-    enum kth_status status = replica_is_loading(r) ? KTH_ERR_NOT_LEADER : KTH_OK;
+    /* A fenced node applies uncommitted entries, which only stale queries may see. */
+    enum kth_status status = replica_is_loading(r) || r->fence.is_set ? KTH_ERR_NOT_LEADER : KTH_OK;
     uint64_t before = fsm_steps(r->fsm);
     bool held = status == KTH_OK && try_block(r, proposal, &status);
     budget_take(&r->reads.steps[read_class], 1 + fsm_steps(r->fsm) - before);

@@ -150,6 +150,35 @@ TEST(a_leader_that_hears_of_it_acknowledges_nothing_any_more)
     assert_int_equal(stale_status(leader, 50), KTH_OK); /* to be brought over */
 }
 
+static void keep_status(struct proposal *proposal, enum kth_status status, struct slice result)
+{
+    (void)result;
+    *(enum kth_status *)proposal->context = status;
+}
+
+TEST(a_read_that_was_queued_before_the_fence_sees_no_uncommitted_entry)
+{
+    struct ask way;
+    struct buffer bytes;
+    struct command query;
+    enum kth_status status = KTH_ERR_TIMEOUT;
+    struct proposal read = {.done = keep_status, .context = &status};
+    struct replica *replica = cluster_replica(cluster, leader);
+    cluster_isolate(cluster, leader);
+    ask_enqueue(&way, cluster, leader, 50, "mail");
+    cluster_run(cluster, 20);
+    assert_int_equal(stale_status(leader, 50), KTH_ERR_NOT_FOUND);
+    buffer_init(&bytes, 100);
+    command_encode_query_job(&bytes, &(struct query_job){.id = ask_id(50)});
+    assert_int_equal(command_decode(buffer_slice(&bytes), &query, NULL), KTH_OK);
+    assert_int_equal(replica_query_applied(replica, &query, &read), KTH_OK);
+    buffer_release(&bytes);
+    node_fence_diverged(replica, replica->applied_index);
+    cluster_touch(cluster, leader);
+    assert_int_equal(stale_status(leader, 50), KTH_OK);
+    assert_int_equal(status, KTH_ERR_NOT_LEADER);
+}
+
 /* ---- Whom to believe ---- */
 
 struct claim {
