@@ -57,8 +57,10 @@ struct query_select {
     struct job_selection where;
     uint8_t rows; /* enum select_rows */
     bool newest;  /* Reverses each list of jobs. Ignored for a batch. */
-    /* Leaves each list at its first job beyond the time range. A list is sorted by order stamp, so this
-     * misses only the jobs that have changed without leaving their list. */
+    /* Leaves each list after more than 100 consecutive jobs beyond the time range. A list is sorted by order
+     * stamp, which follows the time of the last event, except for imported jobs and jobs that were changed
+     * in place. Such jobs can therefore be missed, and a long run of them can hide the rest of the list.
+     * Retries become due in any order of their failures, so the scan never leaves a list at a due retry. */
     bool trusts_order;
     uint32_t limit;      /* 1 to KTH_PAGE_MAX jobs. Ignored if the rows are not jobs. */
     struct slice cursor; /* Empty for the first page. */

@@ -12,6 +12,7 @@
 #include "raft_fsm/command/result.h"
 #include "raft_fsm/job/job_errors.h"
 #include "raft_fsm/job/job_history.h"
+#include "raft_fsm/job/job_waiting.h"
 #include "raft_fsm/job/job_work.h"
 #include "raft_fsm/payload/stored_args.h"
 #include "raft_fsm/view/error_kind.h"
@@ -29,6 +30,7 @@
 /* Normalizing an error costs as much as searching it ERROR_WEIGHT times, plus ERROR_KEY_BYTES. */
 #define ERROR_WEIGHT    4u
 #define ERROR_KEY_BYTES 512u
+#define OUTLIERS_MAX    100u /* See `trusts_order` in struct query_select. */
 
 /* --- Position --- */
 
@@ -511,12 +513,14 @@ void job_scan_charge_steps(struct job_scan *scan, uint32_t steps)
 }
 
 /* Returns true if the query trusts that the list has no match from @job on. */
-static bool is_beyond_range(const struct job_scan *scan, const struct job *job)
+static bool is_beyond_range(struct job_scan *scan, const struct job *job)
 {
     const struct query_search *query = scan->query;
-    if (scan->select == NULL || !scan->select->trusts_order) return false;
-    return query->newest ? moved_ms(job) < query->since_ms
-                         : query->until_ms != 0 && moved_ms(job) >= query->until_ms;
+    if (scan->select == NULL || !scan->select->trusts_order || job_is_due_retry(job)) return false;
+    bool is_beyond = query->newest ? moved_ms(job) < query->since_ms
+                                   : query->until_ms != 0 && moved_ms(job) >= query->until_ms;
+    scan->outliers = is_beyond ? scan->outliers + 1 : 0;
+    return scan->outliers > OUTLIERS_MAX;
 }
 
 /* Returns the next match in the current list, or SLOT_NONE at the end of the list or budget. */
@@ -549,6 +553,7 @@ uint32_t job_scan_next(struct job_scan *scan)
             if (list == NULL || !job_scan_has_budget(scan)) break;
             scan->at = list_begin(scan, list);
             scan->open = true;
+            scan->outliers = 0;
         }
         uint32_t slot = next_in_list(scan);
         if (slot != SLOT_NONE) return slot;

@@ -50,6 +50,7 @@ struct job_scan {
     bool is_cut;                /* The page ends before a job whose args are not in memory. */
     struct job_payload payload; /* That of the current job, if the scan needs its args. */
     bool ended;                 /* The scan has reached the end. */
+    uint32_t outliers;          /* The consecutive jobs of this list beyond the time range. */
     uint32_t steps_left;        /* How many more jobs the scan may visit. */
     uint32_t bytes_left;        /* How many more bytes the scan may search. */
     uint8_t *unpacked;          /* Scratch buffer of KTH_ARGS_MAX bytes, allocated on demand. */

@@ -115,7 +115,7 @@ static void respond(struct search *search, bool is_whole)
 /* ---- Scanning ---- */
 
 /* Prepares the next page of the first scan. Once the ranking is full, the scan leaves each queue and
- * state at the first job that cannot enter the ranking. */
+ * state where its jobs can no longer enter the ranking. */
 static void continue_rows(struct search *search)
 {
     const struct job_rank *last = job_ranking_last(&search->ranking);

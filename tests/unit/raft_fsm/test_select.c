@@ -233,10 +233,11 @@ TEST(the_jobs_that_have_moved_are_found_without_a_scan_of_the_others)
     assert_int_equal(select_as(fx, NULL, query).rows, 1);
 }
 
-TEST(a_query_that_trusts_the_order_leaves_a_list_at_its_first_older_job)
+TEST(a_query_that_trusts_the_order_leaves_a_list_among_its_older_jobs)
 {
     struct fixture *fx = *state;
-    for (uint64_t n = 1; n <= 100; n++) {
+    fx->unchecked = true;
+    for (uint64_t n = 1; n <= 1000; n++) {
         fx_pass(fx, 1);
         enqueue_in(fx, n, n % 2 == 0 ? "a" : "b");
     }
@@ -246,8 +247,48 @@ TEST(a_query_that_trusts_the_order_leaves_a_list_at_its_first_older_job)
     const uint64_t steps = fsm_steps(fx->fsm);
     const struct selected all = select_as(fx, NULL, query);
     assert_int_equal(all.rows, 2);
-    assert_memory_equal(all.job, ((uint64_t[]){100, 99}), 2 * sizeof(uint64_t));
-    assert_in_range(fsm_steps(fx->fsm) - steps, 1, 20);
+    assert_memory_equal(all.job, ((uint64_t[]){1000, 999}), 2 * sizeof(uint64_t));
+    assert_in_range(fsm_steps(fx->fsm) - steps, 1, 220);
+}
+
+TEST(a_job_that_was_changed_in_place_does_not_hide_its_list)
+{
+    struct fixture *fx = *state;
+    command_encode_level(fx_next(fx), &(struct command_level){.level = FEATURE_GROUPS});
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    for (uint64_t n = 1; n <= 2; n++) {
+        struct buffer options;
+        buffer_init(&options, KTH_OPTIONS_MAX);
+        job_group_put(&options, &(struct job_group){.key = slice_text("g"), .ordered = true});
+        enqueue_with(fx, n, "a", &options);
+    }
+    struct query_select query = everything;
+    query.trusts_order = true;
+    query.where.by.until_ms = fx->wall_ms + 1;
+    fx_pass(fx, 10);
+    const struct command_change change = {.id = fx_id(1), .mask = CHANGE_PRIORITY, .priority = 5};
+    command_encode_change(fx_next(fx), &change);
+    assert_int_equal(fx_apply(fx), KTH_OK);
+    assert_int_equal(select_as(fx, NULL, query).job[0], 2);
+}
+
+TEST(retries_with_a_long_backoff_do_not_hide_a_newer_failure)
+{
+    struct fixture *fx = *state;
+    (void)fx_open(fx, SESSION);
+    fx->unchecked = true;
+    for (uint64_t n = 1; n <= 150; n++) {
+        enqueue_in(fx, n, "default");
+        if (n == 150) fx_pass(fx, 10);
+        const uint64_t token = fx_claim_one(fx, SESSION, n);
+        assert_int_equal(fx_retry_in(fx, n, token, n < 150 ? 100 : 1), KTH_OK);
+    }
+    struct query_select query = everything;
+    query.newest = query.trusts_order = true;
+    query.where.by.since_ms = fx->wall_ms;
+    fx_pass(fx, 200);
+    (void)fx_tick(fx);
+    assert_int_equal(select_as(fx, NULL, query).job[0], 150);
 }
 
 TEST(a_batch_yields_its_visible_members_in_enqueue_order)
