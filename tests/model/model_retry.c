@@ -39,6 +39,7 @@ static struct model_link kept_link(const struct model *model, const struct model
         return is_strict && old.job == NULL ? old : MODEL_NO_LINK;
     }
     if (!old.resumes || old.job->gone || model_has_failed(old.job)) return MODEL_NO_LINK;
+    if (model_is_follower(old.job)) return MODEL_NO_LINK;
     if (old.kind == LINK_DISPLACED) return model_link_to(old.job, LINK_DISPLACED);
     return model_follow_link(model, job, old.job);
 }

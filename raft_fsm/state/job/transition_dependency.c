@@ -284,7 +284,7 @@ static void process_next_dependent(struct fsm *fsm, uint32_t group)
     if (restart != SLOT_NONE) next = restart;
     if (verdict == VERDICT_GONE && list < DEPENDENTS_STOPPED &&
         queue_purge_selects(fsm, job_at(&fsm->jobs, next))) {
-        transition_cancel(fsm, next); /* A purge has removed the upstream job. */
+        transition_cancel(fsm, next); /* The purge may have removed that job. */
     } else if (list == DEPENDENTS_FOLLOWERS || list == DEPENDENTS_SUPERSEDED) {
         follow_settle(fsm, next, upstream);
     } else if (list == DEPENDENTS_STOPPED) {
