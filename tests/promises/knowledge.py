@@ -186,7 +186,8 @@ class Knowledge:
     def needs_are_met(self, job):
         if batch := job.callback_of:
             return all(member.has_finished for member in batch.members) if batch.when == "ended" else batch.meets(self.is_done)
-        return all(self.is_done(up) or (job.if_failed == "run" and self.may_have_failed(up, set())) for up in job.after)
+        return all(self.is_done(up) or (job.if_failed == "run" and self.may_have_failed(up, set())) or
+                   (job.is_old and up.state is None and allow(Limit.OLD_DEPENDENCY)) for up in job.after)
 
     def may_have_failed(self, job, seen):
         """Returns whether `job`, or any job that it may have waited for, was ever discarded or given up."""

@@ -22,6 +22,7 @@ class Limit(Enum):
     DUMPED_BATCH = PROMISES, "A dump has no batches, so a load gives up the callback jobs of unfinished and failed batches."
     LAST_ATTEMPT = PROMISES, "A job that was running its last attempt during a dump is loaded as cancelled, and the load names it."
     OLD_LEVEL = PROMISES, "What happened below feature level 11 stays as it is, so an upgrade starts and resumes nothing."
+    OLD_DEPENDENCY = PROMISES, "If a job was cancelled below that level, its retry takes a dependency that has been removed as done."
 
 
 def forbid(*limits):
