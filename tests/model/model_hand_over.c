@@ -60,7 +60,9 @@ static struct kth_id holder_or_self(const struct model *model, struct kth_id id)
 {
     const struct model_job *named = model_find_any(model, &id);
     if (named == NULL || (named->gone && !named->is_dropped)) return id;
-    return model_find_any(model, &named->duplicate_of) == NULL ? id : named->duplicate_of;
+    return named->link.resumes || model_find_any(model, &named->duplicate_of) == NULL
+               ? id
+               : named->duplicate_of;
 }
 
 /* Returns the id of the job that stands for the job @id after any replacements. */
