@@ -84,6 +84,11 @@ class Batch:
         return sum(marks) >= self.need if self.need else all(marks)
 
 
+def upstream_of(job):
+    """Returns the direct and indirect dependencies of `job`."""
+    return {one for up in job.after for one in (up, *upstream_of(up))}
+
+
 def stands_for(other, job):
     """Returns whether a worker's completion of `other`, which has the same key, has done the work of `job`."""
     if other.done_at is None or job.until is None:  # Each occurrence of a schedule is its own work.
@@ -194,6 +199,8 @@ class Knowledge:
         if job in seen:
             return False
         seen.add(job)
+        if job.state == "cancelled" and any(job in upstream_of(other) for other in self.successors(job)) and allow(Limit.CYCLE):
+            return True
         return job.has_failed or bool(job.callback_of) or any(self.may_have_failed(up, seen) for up in job.after + self.rivals(job))
 
     def may_lack_key(self, job):
