@@ -59,9 +59,9 @@ static bool skips(const struct sim *sim, const struct command_claim *claim,
 /* A claim that a node holds although there is a job for it. */
 static void look_at_waiting(struct sim *sim, uint64_t leader, uint64_t limit_ms)
 {
-    /* A leader with a slow disk also holds a claim while it reads the payloads of its jobs. */
-    bool is_slow = is_outside(sim, leader);
-    if (is_slow && cluster_replica(sim->cluster, leader)->payloads.fetches.used > 0) return;
+    /* A leader with a slow disk also holds a claim while it reads or writes payloads. */
+    const struct replica *r = cluster_replica(sim->cluster, leader);
+    if (is_outside(sim, leader) && (r->payloads.fetches.used > 0 || tail_is_behind(r))) return;
     for (uint32_t i = 0; i < sim->workload.count; i++) {
         const struct request *request = &sim->workload.actors[i].request;
         struct command command;

@@ -6,6 +6,7 @@
 
 struct seen {
     bool is_given_up[BOOK_JOBS_MAX];
+    uint64_t purged_ms[BOOK_QUEUES_MAX + 1]; /* A purge gives up the queue's stopped jobs. */
     uint64_t old_level_ms; /* Jobs that were cancelled until then may have no link. */
     bool has_retry;        /* The log has a retry that no check has followed. */
 };
@@ -29,6 +30,10 @@ static void fact_seen(struct sim *sim, void *self, const struct fact *fact)
     if (!feature_at(sim->witness.model->level, FEATURE_RESUMES)) seen->old_level_ms = fact->wall_ms;
     if (!fact->decoded) return;
     note_action(sim, seen, &fact->command);
+    const struct command_queue_purge *purge = &fact->command.queue_purge;
+    if (fact->command.type == COMMAND_QUEUE_PURGE && purge->state < KTH_JOB_COMPLETED) {
+        seen->purged_ms[book_queue_find(purge->queue)] = fact->wall_ms;
+    }
     if (fact->command.type != COMMAND_ACTIONS) return;
     struct command_actions list = fact->command.actions;
     struct command action;
@@ -85,6 +90,7 @@ static void end(struct sim *sim, void *self)
         if (!read_job(sim, &job->id, &answer, &stored) || stored.state != KTH_JOB_CANCELLED) {
             continue;
         }
+        if (stored.cancelled_at_ms <= seen->purged_ms[job->view.queue]) continue;
         if (stored.cancelled_at_ms <= seen->old_level_ms || has_cause(sim, &stored)) continue;
         sim_fail(sim, "I39", "job %u stays cancelled, although its dependencies were retried", i);
     }
